@@ -5,14 +5,15 @@ Commands do not import one another, so the tools are looked up in the table of c
 
 import heapq
 import os
-from collections import Counter
-from collections.abc import Iterator
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Any, NamedTuple
 
 import click
 
 from kcli.changes import change_history, journal
-from kcli.changes.change_history import HistoryCommand
+from kcli.changes.change_history import HistoryCommand, UndoneEntries
 from kcli.changes.journal import Entry
 from kcli.command_line import conventions
 from kcli.errors import Failure
@@ -21,13 +22,15 @@ from kcli.errors import Failure
 class ToolChange(NamedTuple):
     """An entry of a tool's journal.
 
-    tool     the name of the tool's command
-    summary  what was changed, in a line
+    tool       the name of the tool's command
+    summary    what was changed, in a line
+    is_undone  known only to `readable_changes`, which has seen the later entries
     """
 
     tool: str
     entry: Entry
     summary: str
+    is_undone: bool = False
 
     @property
     def id(self) -> str:
@@ -38,16 +41,11 @@ class ToolChange(NamedTuple):
         """Whether it is part of another change: the reassignment in the run of a manifest."""
         return bool(getattr(self.entry, "of_manifest", False))
 
-    @property
-    def is_finished_undo(self) -> bool:
-        """Only the entries of manifests and reassignments have an outcome, since they may be interrupted."""
-        return self.entry.what == journal.UNDO and getattr(self.entry, "outcome", "done") == "done"
 
-
-def entry_ids() -> list[tuple[str, str]]:
+def entry_ids() -> Iterator[tuple[str, str]]:
     """The tool and the id of every entry, the newest first. Raises Failure: a journal's folder cannot be read."""
-    journals = [[(tool, entry_id) for entry_id in journal.entry_ids(tool)] for tool in conventions.JOURNALED]
-    uses = Counter(entry_id for entries in journals for _, entry_id in entries)
+    journals = {tool: journal.entry_ids(tool) for tool in conventions.JOURNALED}
+    uses = Counter(chain.from_iterable(journals.values()))
     # Earlier releases numbered the changes of one second for each tool separately. Then the files' times decide.
     unclear_seconds = {journal.entry_order(entry_id)[0] for entry_id, count in uses.items() if count > 1}
 
@@ -55,7 +53,11 @@ def entry_ids() -> list[tuple[str, str]]:
         second, number = journal.entry_order(named[1])
         return second, _written_ns(*named) if second in unclear_seconds else 0, number
 
-    return list(heapq.merge(*journals, key=order))[::-1]
+    return heapq.merge(*(_written_entries(tool, ids) for tool, ids in journals.items()), key=order, reverse=True)
+
+
+def _written_entries(tool: str, ids: Iterable[str]) -> Iterator[tuple[str, str]]:
+    return ((tool, entry_id) for entry_id in ids if journal.is_written(tool, entry_id))
 
 
 def _written_ns(tool: str, entry_id: str) -> int:
@@ -67,11 +69,12 @@ def read_change(tool: str, entry_id: str) -> ToolChange:
     history = subcommand(tool, "history")
     assert isinstance(history, HistoryCommand)
     entry = history.journal.read(entry_id)
-    return ToolChange(tool, entry, history.summary_of(entry))
+    return ToolChange(tool, entry, history.summary_of(entry) + change_history.outcome_note(entry))
 
 
 def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
-    """All changes, the newest first. The errors of entries that cannot be read are added to `damaged`."""
+    """All changes, the newest first, each read when it is needed. The errors of unreadable entries go to `damaged`."""
+    undone = defaultdict[tuple[str, str | None], UndoneEntries](UndoneEntries)
     for tool, entry_id in entry_ids():
         try:
             change = read_change(tool, entry_id)
@@ -79,15 +82,7 @@ def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
             damaged.append(failure)
             continue
         if not change.is_step:
-            yield change
-
-
-def states(changes: list[ToolChange]) -> dict[tuple[str, str | None], change_history.HistoryState]:
-    """Which of these changes, the newest first, are in effect: by tool and cluster."""
-    entries: dict[tuple[str, str | None], list[Entry]] = {}
-    for change in reversed(changes):
-        entries.setdefault((change.tool, change.entry.cluster_id), []).append(change.entry)
-    return {key: change_history.history_state(listed) for key, listed in entries.items()}
+            yield change._replace(is_undone=undone[tool, change.entry.cluster_id].is_undone(change.entry))
 
 
 def subcommand(tool: str, name: str) -> click.Command:

@@ -1,15 +1,16 @@
 """The journals of changes: listing them, and choosing the change that `undo` reverts.
 
-Without an id `undo` reverts the last change, once. Repeating it does nothing: to revert an earlier change, or to
-restore a reverted one, the user names its entry.
+Without an id `undo` reverts the last change, once. When that is done, repeating it does nothing: to revert an earlier
+change, or to restore a reverted one, the user names its entry.
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 import click
 
-from kcli.changes.journal import UNDO, Entry, EntryType, Journal, entry_data
+from kcli.changes.journal import UNDO, ChangeEntry, Entry, EntryType, Journal, entry_data
+from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN
 from kcli.command_line import conventions, options, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
@@ -17,6 +18,7 @@ from kcli.report import Report
 
 NOTHING_CHANGED = f"{conventions.NOTHING_CHANGED}\n"
 NO_CHANGES = "Nothing was changed from here.\n"
+OUTCOME_NOTES = {REJECTED: " (partly rejected)", UNKNOWN: " (outcome unknown)"}
 
 
 class Identified(Protocol):
@@ -74,7 +76,7 @@ def history_command(
     journal: Journal[EntryType],
     help_text: str,
     line_of: Callable[[EntryType], str],
-    data_of: Callable[[EntryType], dict[str, object]] = entry_data,
+    data_of: Callable[[Any], dict[str, object]] = entry_data,
     *,
     summary_of: Callable[[EntryType], str] | None = None,
     names_action: bool = False,
@@ -100,7 +102,9 @@ def history_command(
     @options.output
     def history() -> Report:
         changes, damaged = journal.entries()
-        text = "".join(f"{line}\n" for change in changes for line in _fitted_lines(line_of(change)))
+        text = "".join(
+            f"{line}\n" for change in changes for line in _fitted_lines(line_of(change) + outcome_note(change))
+        )
         action = {"action": "history"} if names_action else {}
         data = {**action, field: [data_of(change) for change in changes]}
         return Report(text or empty_text, data, unreadable_entries(damaged))
@@ -117,17 +121,52 @@ def _fitted_lines(line: str) -> list[str]:
     return labelled_lines(entry_id + gap, text)
 
 
-class HistoryState(NamedTuple):
-    """Which changes are still in effect.
+def outcome_note(entry: Entry) -> str:
+    """What follows the line of an entry that is not done. Manifests and reassignments have words of their own."""
+    return OUTCOME_NOTES.get(entry.outcome, "") if isinstance(entry, ChangeEntry) else ""
 
-    last_is_undone  whether the last change has already been undone
-    in_effect       the newest change that is in effect, if any
-    undone          the entries, also undos, that have been undone and not restored
+
+def is_finished_undo(entry: Entry) -> bool:
+    return entry.what == UNDO and entry.outcome == DONE
+
+
+class UndoneEntries:
+    """Tells which entries of one tool and cluster are undone. It has to see them all, the newest first.
+
+    Undoing an undo restores the change. An undo of an early release does not say what it reverts: the entry before it.
     """
 
-    last_is_undone: bool
-    in_effect: str | None
-    undone: frozenset[str]
+    def __init__(self) -> None:
+        self._undone: set[str] = set()
+        self._is_next_undone = False
+
+    def is_undone(self, entry: Entry) -> bool:
+        is_undone = self._is_next_undone or entry.id in self._undone
+        is_in_effect = is_finished_undo(entry) and not is_undone
+        self._is_next_undone = is_in_effect and entry.undoes is None
+        if is_in_effect and entry.undoes is not None:
+            self._undone.add(entry.undoes)
+        return is_undone
+
+
+def last_is_undone(newest_first: Iterable[Entry]) -> bool:
+    """Whether the last entry has reverted a change, rather than made one or restored one."""
+    undos = 0
+    target = None
+    for entry in newest_first:
+        if target not in (None, entry.id):
+            continue
+        if entry.what != UNDO or (undos == 0 and entry.outcome != DONE):
+            break
+        undos += 1
+        target = entry.undoes
+    return undos % 2 == 1
+
+
+def last_in_effect(newest_first: Iterable[EntryType]) -> EntryType | None:
+    """The newest change that is not undone."""
+    undone = UndoneEntries()
+    return next((entry for entry in newest_first if not undone.is_undone(entry) and entry.what != UNDO), None)
 
 
 def change_to_undo(
@@ -135,17 +174,27 @@ def change_to_undo(
 ) -> EntryType | None:
     """The change `entry`, or the last one; None if that has already been undone, which is reported.
 
+    If the last entry is an undo that is not done, it is the change that this undo was for.
+
     line_of  an entry as `history` shows it
     raises   Failure: there is no such entry, or it cannot be read
     """
     change = journal.find(entry, cluster_id)
-    if entry is None and change.what == UNDO:
-        entries = {other.id: other for other in journal.entries()[0] if other.cluster_id == cluster_id}
-        state = history_state([*entries.values()])
-        if state.last_is_undone:
-            explain_undone((journal.command, UNDO), change, entries.get(state.in_effect or ""), line_of)
-            return None
+    if entry is not None or change.what != UNDO:
+        return change
+    if change.outcome != DONE and change.undoes is not None:
+        return journal.find(change.undoes, cluster_id)
+    if last_is_undone(journal.newest_first(cluster_id)):
+        explain_undone((journal.command, UNDO), change, last_in_effect(journal.newest_first(cluster_id)), line_of)
+        return None
     return change
+
+
+def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
+    """Record that an unfinished undo of this entry is done, because a read has shown the former values."""
+    unfinished = journal.last_unfinished(entry.cluster_id)
+    if unfinished is not None and unfinished.undoes == entry.id:
+        journal.complete(unfinished.id, outcome=DONE)
 
 
 def explain_undone(
@@ -160,29 +209,3 @@ def explain_undone(
     if earlier is not None:
         print_safely(f"The change before it:\n  {line_of(earlier)}", err=True)
         print_safely(f"To undo that, too: {suggestions.suggest_command(*command, earlier.id)}", err=True)
-
-
-def history_state(entries: Sequence[Entry]) -> HistoryState:
-    """Which changes of one cluster are in effect. The entries are in the order in which they were made.
-
-    Undoing an undo restores the change. Entries of older versions lack the change that they undo: it is the one before.
-    """
-    targets = {
-        entry.id: entry.undoes or (entries[index - 1].id if index else "")
-        for index, entry in enumerate(entries)
-        if entry.what == UNDO
-    }
-    undos, taken_back = set[str](), set[str]()
-    for undo, target in targets.items():
-        if target not in undos:
-            undos.add(undo)
-            taken_back.add(target)
-    # An undo that restores a change stands for that change from then on.
-    in_effect = [entry.id for entry in entries if entry.id not in undos and entry.id not in taken_back]
-    undone = set[str]()
-    for undo, target in reversed(targets.items()):
-        if undo not in undone:
-            undone.add(target)
-    return HistoryState(
-        bool(entries) and entries[-1].id in undos, in_effect[-1] if in_effect else None, frozenset(undone)
-    )

@@ -1,13 +1,8 @@
 """The journal: what kcli has changed on which cluster, for `undo`. Each tool has a folder, and each change a file.
 
-    JOURNAL = journal.journal_of_changes("acls")  # entries match schemas/journal-acls.schema.json
-
-    with JOURNAL.keeping(cluster_id, "remove", former=before):
-        ...                               # the change; if the cluster refuses it, the entry is deleted
-    JOURNAL.find(None, cluster_id).former # the state for `undo`; change_history.py chooses the change
-
 The folders are in $XDG_STATE_HOME/kcli-kafka/journal/. An entry is named after its time in UTC, with a number if there
-are several in the same second, of whichever tools. It is written completely before a request is sent to the cluster.
+are several in the same second, of whichever tools. It is written completely before a request is sent to the cluster,
+and its outcome is added afterwards. Only its owner may read it.
 
 A program that runs kcli learns of new entries from the file that $KCLI_JOURNAL_RECEIPTS names: each adds `TOOL ID`.
 """
@@ -15,30 +10,31 @@ A program that runs kcli learns of new entries from the file that $KCLI_JOURNAL_
 import json
 import os
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 import click
 
 from kcli import guard
-from kcli.errors import Failure, Refused, Setup
+from kcli.changes.outcomes import DONE
+from kcli.errors import Failure, Setup
 from kcli.files import atomic_writes, documents, user_folders
 
 SUFFIX = ".json"
 MAX_SAME_SECOND = 1000
+OWNER_ONLY_FOLDER = 0o700
 RECEIPTS = "KCLI_JOURNAL_RECEIPTS"
-Document = dict[str, Any]
-
-
 UNDO = "undo"  # the action of an entry that has undone another one
+Document = dict[str, Any]
 
 
 class Entry(Protocol):
     """A journal entry of a tool.
 
-    what    the action
-    undoes  the entry that this one has undone; older versions did not write it
+    what     the action
+    undoes   the entry that this one has undone; older versions did not write it
+    outcome  see `outcomes.outcome_of`
     """
 
     @property
@@ -56,14 +52,21 @@ class Entry(Protocol):
     @property
     def when(self) -> str: ...
 
-    def _asdict(self) -> dict[str, Any]: ...
+    @property
+    def outcome(self) -> str | None: ...
 
 
 EntryType = TypeVar("EntryType", bound=Entry)
 
 
-class Change(NamedTuple):
-    """The entry of most tools: the state before the change, and the state after it if that is known."""
+class ChangeEntry(NamedTuple):
+    """The entry of most tools: the values before and after the change, in the tool's own format.
+
+    new        None in the entries of early releases
+    outcome    earlier releases wrote none, and removed the entry of a change that had failed
+    topic_ids  by name; earlier releases wrote none
+    details    further fields of the tool
+    """
 
     id: str
     cluster_id: str | None
@@ -72,6 +75,9 @@ class Change(NamedTuple):
     former: Any
     new: Any = None
     undoes: str | None = None
+    outcome: str = DONE
+    topic_ids: Mapping[str, str] = {}
+    details: Mapping[str, Any] = {}
 
 
 class Journal(Generic[EntryType]):
@@ -141,32 +147,28 @@ class Journal(Generic[EntryType]):
     def complete(self, entry: str, **rest: object) -> None:
         """Add fields to an entry that have become known. Errors are only reported."""
         try:
-            text = json.dumps({**self._document(entry), **rest}, indent=self._indent)
             with atomic_writes.lock_folder(self.folder):
-                atomic_writes.replace_file(self._path(entry), text)
-        except Failure as failure:
-            click.echo("\n".join(failure.lines), err=True)
+                text = json.dumps({**self._unchecked_document(entry), **rest}, indent=self._indent)
+                atomic_writes.replace_file(self._path(entry), text, secret=True)
+        except FileNotFoundError:
+            return  # another call has repeated the change meanwhile, and replaced its entry
+        except ValueError:
+            click.echo(f"{self._path(entry)} is corrupt, so its outcome cannot be recorded.", err=True)
         except OSError as error:
             self._warn(error)
 
     def forget(self, entry: str | None) -> None:
         """Delete an entry, if there is one, since nothing was changed."""
         if entry is not None:
-            os.remove(self._path(entry))
-
-    @contextmanager
-    def keeping(self, cluster_id: str | None, what: str, **rest: object) -> Iterator[None]:
-        """Write an entry before a change, and delete it if the change is refused."""
-        entry = self.add(cluster_id, what, **rest)
-        try:
-            yield
-        except Refused:
-            self.forget(entry)
-            raise
+            with suppress(FileNotFoundError):
+                os.remove(self._path(entry))
 
     def ids(self) -> tuple[str, ...]:
         """The ids of all entries, the newest last. Raises Failure."""
-        return entry_ids(self.tool)
+        return tuple(self._newest_ids())[::-1]
+
+    def _newest_ids(self) -> Iterator[str]:
+        return (entry for entry in entry_ids(self.tool) if is_written(self.tool, entry))
 
     def entries(self) -> tuple[tuple[EntryType, ...], tuple[Failure, ...]]:
         """All readable entries, the newest last, and the errors of the others."""
@@ -180,19 +182,37 @@ class Journal(Generic[EntryType]):
 
     def get(self, entry: str) -> EntryType | None:
         """The entry with this id; None if there is none. Raises Failure: it cannot be read."""
-        return self.read(entry) if entry in self.ids() else None
+        return self.read(entry) if entry in entry_ids(self.tool) and is_written(self.tool, entry) else None
 
     def newest(self, cluster_id: str | None) -> EntryType | None:
         """The last entry of a cluster; None if there is none. Raises Failure: it, or a newer one, cannot be read."""
-        return next((each for each in map(self.read, reversed(self.ids())) if each.cluster_id == cluster_id), None)
+        return next((each for each in map(self.read, self._newest_ids()) if each.cluster_id == cluster_id), None)
 
     def newest_readable(self, cluster_id: str | None) -> EntryType | None:
         """The last readable entry of a cluster."""
-        for entry in reversed(self.ids()):
-            with suppress(Failure):
+        return next(self.newest_first(cluster_id), None)
+
+    def newest_first(self, cluster_id: str | None) -> Iterator[EntryType]:
+        """The readable entries of a cluster. Each is read only when it is needed."""
+        for entry in self._newest_ids():
+            try:
                 candidate = self.read(entry)
-                if candidate.cluster_id == cluster_id:
-                    return candidate
+            except Failure:
+                continue
+            if candidate.cluster_id == cluster_id:
+                yield candidate
+
+    def last_unfinished(self, cluster_id: str | None) -> EntryType | None:
+        """The tool's last entry, if it is of this cluster and not done.
+
+        Every change asks this, so the schema, whose library is slow to import, checks only such an entry.
+        """
+        # An entry that cannot be read is not continued. `history` and `undo` report it.
+        with suppress(Failure, OSError, ValueError):
+            entry = next(self._newest_ids(), None)
+            if entry is not None and self._unchecked_document(entry).get("outcome", DONE) != DONE:
+                last = self.read(entry)
+                return last if last.cluster_id == cluster_id else None
         return None
 
     def find(self, entry: str | None, cluster_id: str | None) -> EntryType:
@@ -223,17 +243,28 @@ class Journal(Generic[EntryType]):
             raise Failure(error.message, error.advice or f"Remove {path} if it is not needed.") from error
         return document
 
+    def _unchecked_document(self, entry: str) -> Document:
+        """An entry that no schema has checked. Raises OSError, ValueError."""
+        with open(self._path(entry), "rb") as file:
+            document = json.load(file)
+        if not isinstance(document, dict):
+            raise ValueError("an entry is a JSON object")
+        return document
+
     def _path(self, entry: str) -> str:
         return entry_path(self.tool, entry)
 
     def _new_file(self, text: str) -> str:
         stamp = time.strftime("%Y%m%d-%H%M%S", time.gmtime())
         with atomic_writes.lock_folder(self.folder):
+            # Earlier releases let everybody read their entries. Some file systems have no permissions.
+            with suppress(OSError):
+                os.chmod(self.folder, OWNER_ONLY_FOLDER)
             tools = os.listdir(os.path.dirname(self.folder))
             for number in range(1, MAX_SAME_SECOND):
                 entry = stamp if number == 1 else f"{stamp}-{number}"
                 if not any(os.path.lexists(entry_path(tool, entry)) for tool in tools):
-                    atomic_writes.replace_file(self._path(entry), text)
+                    atomic_writes.replace_file(self._path(entry), text, secret=True)
                     return entry
         raise OSError(0, "there are too many entries of this second")
 
@@ -250,37 +281,51 @@ def entry_path(tool: str, entry: str) -> str:
     return os.path.join(_folder(tool), entry + SUFFIX)
 
 
-def entry_ids(tool: str) -> tuple[str, ...]:
-    """The ids of a tool's entries, the newest last. Raises Failure.
-
-    Empty files are ignored: an older version left them when the disk was full.
-    """
+def entry_ids(tool: str) -> list[str]:
+    """The ids of a tool's files, the newest first, without looking into any. Raises Failure."""
     folder = _folder(tool)
     try:
-        with os.scandir(folder) as files:
-            names = [file.name for file in files if file.name.endswith(SUFFIX) and file.stat().st_size]
+        names = os.listdir(folder)
     except FileNotFoundError:
-        return ()
+        return []
     except OSError as error:
         raise Failure(f"Cannot read {folder}: {error.strerror}") from error
-    return tuple(sorted((name.removesuffix(SUFFIX) for name in names), key=entry_order))
+    return sorted((name.removesuffix(SUFFIX) for name in names if name.endswith(SUFFIX)), key=entry_order, reverse=True)
 
 
-def entry_data(change: Entry) -> Document:
+def is_written(tool: str, entry: str) -> bool:
+    """Whether a file is an entry: an earlier release left empty ones when the disk was full."""
+    try:
+        return os.path.getsize(entry_path(tool, entry)) > 0
+    except FileNotFoundError:
+        return False
+
+
+def entry_data(entry: ChangeEntry) -> Document:
     """An entry as `history --output json` shows it."""
-    return {"clusterId" if name == "cluster_id" else name: value for name, value in change._asdict().items()}
+    return {
+        "id": entry.id,
+        "clusterId": entry.cluster_id,
+        "when": entry.when,
+        "what": entry.what,
+        **entry.details,
+        "former": entry.former,
+        "new": entry.new,
+        "undoes": entry.undoes,
+        "outcome": entry.outcome,
+    }
 
 
-def journal_of_changes(tool: str) -> Journal[Change]:
-    """The journal of a tool whose entries are `Change`s, which match schemas/journal-TOOL.schema.json."""
+def read_entry(entry: str, document: Document) -> ChangeEntry:
+    """The entry with this id and document."""
+    common = {name: value for name, value in document.items() if name in ChangeEntry._fields}
+    details = {name: value for name, value in document.items() if name not in common}
+    return ChangeEntry(**{**common, "id": entry, "details": details})
 
-    def read(entry: str, document: Document) -> Change:
-        new, undoes = document.get("new"), document.get("undoes")
-        return Change(
-            entry, document["cluster_id"], document["when"], document["what"], document["former"], new, undoes
-        )
 
-    return Journal(tool, f"journal-{tool}", read, missing=f"The journal of kcli {tool} has no change")
+def journal_of_changes(tool: str) -> Journal[ChangeEntry]:
+    """The journal of a tool whose entries match schemas/journal-TOOL.schema.json."""
+    return Journal(tool, f"journal-{tool}", read_entry, missing=f"The journal of kcli {tool} has no change")
 
 
 def timestamp() -> str:

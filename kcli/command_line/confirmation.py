@@ -5,8 +5,8 @@ is asked about a change of a read-only cluster; for a protected one, the guard's
 """
 
 import sys
-from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Callable, Collection, Sequence
+from typing import NamedTuple
 
 import click
 
@@ -17,43 +17,39 @@ from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.options import output_format, print_notice
 from kcli.command_line.printing import print_safely
-from kcli.errors import Failure, Refused, Setup
-
-if TYPE_CHECKING:
-    from kcli.client.model import TopicPartition
-    from kcli.client.model.groups import CommittedOffset, ShareStart
+from kcli.errors import Failure, Setup
 
 # Longer plans are cut to so many lines.
 MAX_SHOWN = 40
 
 
+class Prompt(NamedTuple):
+    """A plan to confirm, with a line for each part or consequence.
+
+    is_required  whether a script has to say --yes; otherwise it is not asked
+    where        the name of the cluster, if it is not that of this call
+    declined     the message after a no
+    """
+
+    lines: Sequence[str]
+    question: str
+    yes: bool
+    is_required: bool = False
+    where: str | None = None
+    declined: str = NOTHING_CHANGED
+
+
 class Subject(NamedTuple):
-    """What a question is about: a cluster, topics in it, and the offsets of groups. A question may wait for hours."""
+    """The topics of a prompt, for a command that does not use `kcli.changes`. A prompt may wait for hours."""
 
     admin: Admin
     topics: Collection[str] = ()
-    groups: Collection[str] = ()
-    share_groups: Collection[str] = ()
 
-    def identify(self) -> dict[str, object]:
-        """The values that must stay the same, each under the words for its change."""
-        admin = self.admin
-        identities: dict[str, object] = {"Another cluster has taken this address": admin.cluster_id()}
+    def identify(self) -> dict[str, str | None]:
+        """The id of each topic; None if there is no such topic."""
         names = sorted({*self.topics})
-        ids = {topic.name: topic.id for topic in admin.describe_topics(names)} if names else {}
-        identities |= {f"Topic '{name}' was deleted or replaced": ids.get(name) for name in names}
-        offsets = {
-            **(admin.list_group_offsets(self.groups) if self.groups else {}),
-            **(admin.list_share_group_offsets(self.share_groups) if self.share_groups else {}),
-        }
-        return identities | {f"The offsets of group '{name}' have changed": _numbers(offsets[name]) for name in offsets}
-
-
-def _numbers(offsets: "Mapping[TopicPartition, CommittedOffset | ShareStart | Refused | None] | Refused") -> object:
-    """A group's offsets without what changes by itself, such as the lag, or None if they are unknown."""
-    if isinstance(offsets, Refused):
-        return None
-    return {key: value.offset for key, value in offsets.items() if value and not isinstance(value, Refused)}
+        ids = {topic.name: topic.id for topic in self.admin.describe_topics(names)} if names else {}
+        return {name: ids.get(name) for name in names}
 
 
 def is_interactive() -> bool:
@@ -61,48 +57,42 @@ def is_interactive() -> bool:
     return prompts.can_prompt() and output_format() == "text"
 
 
-def show_plan(lines: Sequence[str]) -> None:
+def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
     """Print a plan. Of a long one: its beginning, how many lines are left out, and the last line, which is its sum."""
-    if len(lines) > MAX_SHOWN:
+    if len(lines) > MAX_SHOWN and not is_whole:
         lines = [*lines[: MAX_SHOWN - 2], f"and {len(lines) - MAX_SHOWN + 1} more", lines[-1]]
     for line in lines:
         print_safely(line, err=True)
 
 
+def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
+    """Show a plan at a terminal, and `ask`. Raises Failure: a script had to say --yes; Setup: the answer is no."""
+    if not (prompt.is_required or is_interactive()):
+        return
+    _refuse_read_only(prompt.where)
+    if prompt.yes:
+        show_plan(() if prompt.is_required else prompt.lines)
+        return
+    if not prompts.can_prompt():
+        raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} To do it, add --yes.")
+    with prompts.on_terminal():
+        show_plan(prompt.lines, is_whole=prompt.is_required)
+    if not ask(prompt.question, where=prompt.where, subject=subject):
+        raise Setup(prompt.declined)
+
+
 def confirm_plan(
     lines: Sequence[str], question: str, *, yes: bool, where: str | None = None, subject: Subject | None = None
 ) -> None:
-    """Show what would be done, and `ask`. Scripts are not asked. Raises Setup: the answer is no."""
-    if not is_interactive():
-        return
-    _refuse_read_only(where)
-    if yes:
-        show_plan(lines)
-        return
-    with prompts.on_terminal():
-        show_plan(lines)
-    if not ask(question, where=where, subject=subject):
-        raise Setup(NOTHING_CHANGED)
+    """`confirm` what can be undone: scripts are not asked."""
+    confirm(Prompt(lines, question, yes, where=where), subject)
 
 
 def require_confirmation(
     consequences: Sequence[str], question: str, *, yes: bool, where: str | None = None, subject: Subject | None = None
 ) -> None:
-    """`ask` before something that cannot be undone: a script has to say --yes.
-
-    consequences  a line each
-    raises        Failure: a script did not say --yes; Setup: the answer is no
-    """
-    _refuse_read_only(where)
-    if yes:
-        return
-    if not prompts.can_prompt():
-        raise Failure("\n".join(consequences), f"{NOTHING_CHANGED} To do it, add --yes.")
-    with prompts.on_terminal():
-        for line in consequences:
-            print_safely(line, err=True)
-    if not ask(question, where=where, subject=subject):
-        raise Setup(NOTHING_CHANGED)
+    """`confirm` what cannot be undone: a script has to say --yes."""
+    confirm(Prompt(consequences, question, yes, is_required=True, where=where), subject)
 
 
 def ask(question: str, *, where: str | None = None, subject: Subject | None = None, err: bool = True) -> bool:
@@ -122,10 +112,10 @@ def ask(question: str, *, where: str | None = None, subject: Subject | None = No
     return _await_answer(read_answer, subject, where)
 
 
-def ask_as_kafka(question: str, subject: Subject) -> bool:
+def ask_as_kafka(question: str) -> bool:
     """Ask in the words of Kafka's tool, on standard output. Under kcli's own name, the cluster is named first.
 
-    Raises Failure: there is no terminal; Setup: the subject has changed.
+    Raises Failure: there is no terminal.
     """
     _refuse_read_only(None)
     if not sys.stdin.isatty():
@@ -143,7 +133,7 @@ def ask_as_kafka(question: str, subject: Subject) -> bool:
                     print_safely(question, err=True)
         return sys.stdin.readline().strip().lower() == "y"
 
-    return _await_answer(read_answer, subject, None)
+    return _await_answer(read_answer, None, None)
 
 
 def _refuse_read_only(where: str | None) -> None:
@@ -156,15 +146,17 @@ def _await_answer(read_answer: Callable[[], bool], subject: Subject | None, wher
     before = subject.identify() if subject else {}
     if not read_answer():
         return False
+    prompts.record_answer()
     if where is None:
         guard.approve_change()
     after = subject.identify() if subject else {}
-    for change, identity in before.items():
-        if after[change] != identity:
-            raise changed_meanwhile(change)
+    for name, topic_id in before.items():
+        if after[name] != topic_id:
+            raise changed_meanwhile(f"Topic '{name}' was deleted or replaced")
     return True
 
 
 def changed_meanwhile(change: str) -> Setup:
-    """The failure if the subject of a question is another one when the answer comes."""
-    return Setup(f"{change} while the question waited", f"{NOTHING_CHANGED} Run the command again.")
+    """The failure if a plan is out of date before its first request."""
+    moment = "while the question waited" if prompts.was_answered() else "since this command has read it"
+    return Setup(f"{change} {moment}", f"{NOTHING_CHANGED} Run the command again.")

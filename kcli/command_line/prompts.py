@@ -5,7 +5,12 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, redirect_stderr, suppress
 
+import click
+
 from kcli.command_line.kafka_scripts import is_script_call
+
+# The key in click's context that is set once the user has agreed at a prompt.
+ANSWERED = "kcli.prompt_answered"
 
 
 def can_prompt() -> bool:
@@ -22,6 +27,17 @@ def is_typed() -> bool:
         return can_prompt() and os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()
     except OSError:  # it is not the controlling terminal of this process
         return False
+
+
+def record_answer() -> None:
+    """Note that the user has agreed at a prompt: from then on, the command may do only what was shown."""
+    if context := click.get_current_context(silent=True):
+        context.meta[ANSWERED] = True
+
+
+def was_answered() -> bool:
+    context = click.get_current_context(silent=True)
+    return context is not None and ANSWERED in context.meta
 
 
 @contextmanager

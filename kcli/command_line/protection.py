@@ -156,4 +156,6 @@ def _ask_for_name(context: str) -> bool:
         raise ChangeRefused(f"{protected} To change it without a terminal, add --yes.")
     with prompts.on_terminal():
         click.echo(f"{protected} To change it, type the name of the context: ", nl=False, err=True)
-    return sys.stdin.readline().strip() == context.strip()
+    answer = sys.stdin.readline().strip()
+    prompts.record_answer()
+    return answer == context.strip()

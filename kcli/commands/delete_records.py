@@ -4,21 +4,26 @@ Beyond Kafka: --topic with --before or --before-offset needs no file; --dry-run 
 would be deleted, and a user at a terminal is asked first. The exit code is 1 if a partition fails.
 """
 
+import sys
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 import click
 
+from kcli.changes.execution import Change, carry_out
+from kcli.changes.resources import ClusterResources, Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import EARLIEST, LATEST, LogPosition, RecordDeletion
 from kcli.command_line import confirmation, options
+from kcli.command_line.confirmation import Prompt
 from kcli.command_line.options import Given
 from kcli.errors import Failure, Refused, Setup
 from kcli.files import documents
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.spelling import did_you_mean
+from kcli.topics import usage
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan import offsets as plan
 from kcli.topics.render import offsets as render
@@ -45,6 +50,33 @@ class OffsetOptions(NamedTuple):
     before: str | None
     before_offset: int | None
     partition: int | None
+
+
+class _LogStarts(ClusterResources[TopicPartition, int]):
+    """The first offsets of partitions. `offsets` has those that the leaders have reported."""
+
+    def __init__(self, admin: Admin) -> None:
+        super().__init__(admin)
+        self.offsets: dict[TopicPartition, int] = {}
+
+    def read(self, keys: Collection[TopicPartition]) -> dict[TopicPartition, int]:
+        positions = self.admin.list_offsets(dict.fromkeys(keys, EARLIEST))
+        return {key: position.offset for key, position in positions.items() if isinstance(position, LogPosition)}
+
+    def is_visible(self, key: TopicPartition, requested: int) -> bool:
+        """A leader's response has the new start, and the client repeats a request until it gets one."""
+        return False
+
+    def send(self, values: Mapping[TopicPartition, int]) -> Errors[TopicPartition]:
+        answers = self.admin.delete_records(values)
+        self.offsets |= {key: start for key, start in answers.items() if not isinstance(start, Refused)}
+        return {key: error for key, error in answers.items() if isinstance(error, Refused)}
+
+    def name(self, key: TopicPartition) -> str:
+        return f"the start of {key[0]}-{key[1]}"
+
+    def topic(self, key: TopicPartition) -> str:
+        return key[0]
 
 
 def check_options(given: Given) -> None:
@@ -79,9 +111,12 @@ def check_options(given: Given) -> None:
 @options.gathered(typed=OffsetOptions)
 def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Report:
     """Delete the records of partitions before an offset."""
-    offsets = (
-        _offsets_in_topic(admin, typed) if typed.offset_json_file is None else _offsets_in_file(typed.offset_json_file)
-    )
+    if typed.offset_json_file is None:
+        ids = None if dry_run else topic_ids(admin, [str(typed.topic)])
+        offsets = _offsets_in_topic(admin, typed)
+    else:
+        offsets = _offsets_in_file(typed.offset_json_file)
+        ids = None if dry_run else topic_ids(admin, {name for name, _ in offsets})
     losses = internal_topics.warnings(name for name, _ in offsets)
     if dry_run:
         deletions, failed = _preview(admin, offsets)
@@ -92,23 +127,28 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
             data,
             _advice(admin, failed),
             bool(failed),
-            advice="\n".join(losses) or None,
+            advice="\n".join([*(_consumers(admin, deletions) if sys.stderr.isatty() else ()), *losses]),
         )
-    if losses:
-        subject = confirmation.Subject(admin, {name for name, _ in offsets})
-        confirmation.require_confirmation(losses, "Delete the records?", yes=yes, subject=subject)
-    elif not yes and confirmation.is_interactive():
+    prompt = Prompt(losses, "Delete the records?", yes, is_required=True) if losses else None
+    if not yes and confirmation.is_interactive():
         deletions, failed = _preview(admin, offsets)
-        if any(deletion.until > deletion.start for deletion in deletions) or (typed.topic and failed):
-            # Of a topic that the user may not describe, no records are deleted, and its id cannot be asked for.
-            hidden = {key for key, refused in failed.items() if refused.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED}
-            subject = confirmation.Subject(admin, {name for name, _ in offsets.keys() - hidden})
-            preview = render.deletion_preview(deletions, failed)
-            confirmation.confirm_plan(preview, "Delete these records?", yes=yes, subject=subject)
-    answers = admin.delete_records(offsets)
+        # "All records" are those that the prompt has counted, not those that arrive while it waits.
+        offsets |= {deletion.partition: deletion.until for deletion in deletions if offsets[deletion.partition] < 0}
+        if losses or any(deletion.until > deletion.start for deletion in deletions) or (typed.topic and failed):
+            *partitions, total = render.deletion_preview(deletions, failed)
+            lines = [*(() if losses else partitions), *losses, *_consumers(admin, deletions), total]
+            prompt = Prompt(lines, prompt.question if prompt else "Delete these records?", yes)
+    starts = _LogStarts(admin)
+    errors = carry_out(Change(starts, {}, offsets, topic_ids=ids), prompt)
+    answers = {key: errors[key] or starts.offsets[key] for key in offsets}
     refused = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
     data = render.deleted_data(answers, (), dry_run=False)
     return Report(render.deleted(answers), data, _advice(admin, refused), bool(refused))
+
+
+def _consumers(admin: Admin, deletions: Sequence[RecordDeletion]) -> list[str]:
+    topics = {deletion.partition[0] for deletion in deletions if deletion.until > deletion.start}
+    return usage.consumer_lines(admin, topics) if topics else []
 
 
 def _offsets_in_file(path: str) -> dict[TopicPartition, int]:

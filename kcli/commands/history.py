@@ -1,15 +1,19 @@
 """kcli history: list the changes that all tools have made from this machine, the newest first."""
 
+from contextlib import suppress
+from itertools import islice
+
 import click
 
 from kcli.changes import all_changes, change_history
 from kcli.changes.all_changes import ToolChange
+from kcli.changes.outcomes import outcome_of
 from kcli.client.connection import Connection
-from kcli.command_line import options
+from kcli.command_line import cluster_names, options
 from kcli.command_line.jopt_simple import CONTEXT
 from kcli.errors import Failure
 from kcli.report import Report
-from kcli.text.tables import table_text
+from kcli.text.tables import is_on_terminal, table_text
 
 EXAMPLES = """
     kcli history
@@ -17,51 +21,67 @@ EXAMPLES = """
 """
 # So many characters tell the clusters of one user apart.
 CLUSTER_ID_LENGTH = 8
+RECENT_CHANGES = 10
+MORE_CHANGES = "For all changes of all clusters: kcli history --all"
+CLUSTER_TIMEOUT_MS = 1000
+ALL_CLUSTERS = object()
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
 @click.option("--last", type=click.IntRange(0), metavar="N", help="Only the last N changes.")
+@click.option("--all", "show_all", is_flag=True, help="On a terminal, too: all changes of all clusters.")
 @options.connection(opened=False)
 @options.output
-def command(connection: Connection, last: int | None) -> Report:
-    """List the changes that were made from this machine, the newest first; kcli undo takes them back.
+def command(connection: Connection, last: int | None, show_all: bool) -> Report:
+    """List the changes that were made from this machine, the newest first; kcli undo reverts them.
 
-    It lists those of all clusters and needs no broker, unless the command line names a cluster. An id is the time of
-    its change in UTC.
+    A terminal gets the last ten of the current cluster. Otherwise it lists those of all clusters and needs no broker,
+    unless the command line names a cluster. An id is the time of its change in UTC.
     """
     damaged: list[Failure] = []
-    changes = list(all_changes.readable_changes(damaged))
-    if _names_cluster(click.get_current_context()):
+    changes = all_changes.readable_changes(damaged)
+    is_brief = is_on_terminal() and not show_all
+    cluster_id = _chosen_cluster(connection, is_brief=is_brief)
+    if cluster_id is not ALL_CLUSTERS:
+        changes = (change for change in changes if change.entry.cluster_id == cluster_id)
+    shown = list(islice(changes, RECENT_CHANGES if is_brief and last is None else last))
+    text = _table(shown) if shown or last == 0 else change_history.NO_CHANGES
+    if is_brief and cluster_id is not ALL_CLUSTERS:
+        text = f"At {cluster_names.current()}:\n{text}"
+    advice = MORE_CHANGES if is_brief and last is None and len(shown) in (0, RECENT_CHANGES) else None
+    data = {"changes": [_data(change) for change in shown]}
+    return Report(text, data, change_history.unreadable_entries(damaged), advice=advice)
+
+
+def _chosen_cluster(connection: Connection, *, is_brief: bool) -> object:
+    """The id of the cluster whose changes are listed, or ALL_CLUSTERS."""
+    context = click.get_current_context()
+    if CONTEXT in context.meta or any(context.params[name] for name in ("bootstrap_server", "command_config")):
         with options.open_admin(connection) as admin:
-            cluster_id = admin.cluster_id()
-        changes = [change for change in changes if change.entry.cluster_id == cluster_id]
-    states = all_changes.states(changes)
-    rows = [(change, change.id in states[change.tool, change.entry.cluster_id].undone) for change in changes[:last]]
-    data = {"changes": [_data(change, is_undone) for change, is_undone in rows]}
-    text = _table(rows) if changes else change_history.NO_CHANGES
-    return Report(text, data, change_history.unreadable_entries(damaged))
+            return admin.cluster_id()
+    if is_brief:
+        # The history is also read to find out what has happened to a cluster that is down.
+        with suppress(Failure), options.open_admin(connection) as admin, admin.within(CLUSTER_TIMEOUT_MS):
+            return admin.cluster_id()
+    return ALL_CLUSTERS
 
 
-def _names_cluster(context: click.Context) -> bool:
-    return CONTEXT in context.meta or any(context.params[name] for name in ("bootstrap_server", "command_config"))
-
-
-def _table(rows: list[tuple[ToolChange, bool]]) -> str:
-    has_clusters = len({change.entry.cluster_id for change, _ in rows}) > 1
+def _table(changes: list[ToolChange]) -> str:
+    has_clusters = len({change.entry.cluster_id for change in changes}) > 1
     headings = ["ID", *["CLUSTER"] * has_clusters, "TOOL", "CHANGE"]
     cells = [
         [
             change.id,
             *[(change.entry.cluster_id or "unknown")[:CLUSTER_ID_LENGTH]] * has_clusters,
             change.tool,
-            f"{change.summary} (undone)" if is_undone else change.summary,
+            f"{change.summary} (undone)" if change.is_undone else change.summary,
         ]
-        for change, is_undone in rows
+        for change in changes
     ]
     return table_text(headings, cells)
 
 
-def _data(change: ToolChange, is_undone: bool) -> dict[str, object]:
+def _data(change: ToolChange) -> dict[str, object]:
     return {
         "id": change.id,
         "tool": change.tool,
@@ -70,5 +90,6 @@ def _data(change: ToolChange, is_undone: bool) -> dict[str, object]:
         "what": change.entry.what,
         "summary": change.summary,
         "undoes": change.entry.undoes,
-        "undone": is_undone,
+        "undone": change.is_undone,
+        "outcome": outcome_of(change.entry.outcome),
     }

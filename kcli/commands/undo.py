@@ -1,5 +1,7 @@
 """kcli undo: take back the last change on a cluster, whichever tool has made it. That tool's `undo` does the work."""
 
+from collections.abc import Iterator
+
 import click
 
 from kcli.changes import all_changes, change_history
@@ -33,7 +35,7 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     with options.open_admin(connection) as admin:
         cluster_id = admin.cluster_id()
     change = _last_change(cluster_id) if entry is None else _named_change(entry, cluster_id)
-    if entry is None and change.is_finished_undo and _explain_undone(change):
+    if entry is None and change_history.is_finished_undo(change.entry) and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
     print_safely(f"Change {change.id}, by kcli {change.tool}: {change.summary}", err=True)
     flags = [flag for flag, is_set in (("--dry-run", dry_run), ("--yes", yes)) if is_set]
@@ -80,12 +82,14 @@ def _named_change(entry_id: str, cluster_id: str | None) -> ToolChange:
 
 def _explain_undone(last: ToolChange) -> bool:
     """Say so if the last change has been undone already. Returns False if `last` has restored it instead."""
-    cluster_id = last.entry.cluster_id
-    changes = [change for change in all_changes.readable_changes([]) if change.entry.cluster_id == cluster_id]
-    states = all_changes.states(changes)
-    if not states[last.tool, cluster_id].last_is_undone:
+
+    def changes() -> Iterator[ToolChange]:
+        every_change = all_changes.readable_changes([])
+        return (change for change in every_change if change.entry.cluster_id == last.entry.cluster_id)
+
+    if not change_history.last_is_undone(change.entry for change in changes() if change.tool == last.tool):
         return False
-    earlier = next((change for change in changes if change.id == states[change.tool, cluster_id].in_effect), None)
+    earlier = next((change for change in changes() if change.entry.what != UNDO and not change.is_undone), None)
     change_history.explain_undone(
         (UNDO,), last, earlier, lambda change: f"{change.id}  {change.tool}  {change.summary}"
     )

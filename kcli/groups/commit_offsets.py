@@ -1,54 +1,48 @@
-"""Committing new offsets for groups, after the former ones were written to the journal."""
+"""Committing new offsets for groups."""
 
 from collections.abc import Mapping, Sequence
 
+from kcli.changes.execution import Change, carry_out
+from kcli.changes.resources import TopicIds
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.command_line import confirmation, suggestions
+from kcli.command_line.confirmation import Prompt
 from kcli.command_line.printing import print_safely
-from kcli.errors import Refused
-from kcli.groups.journal import JOURNAL, record_change
+from kcli.groups.changes import CommittedOffsets, GroupPartition, Offsets, by_group
 from kcli.groups.render import resets as render
-from kcli.groups.reset_scenario import Offsets
+
+Resets = Mapping[str, Sequence[OffsetReset]]
+OffsetChange = Change[GroupPartition, CommittedOffset | None]
 
 
-def commit_resets(
-    admin: Admin, plans: Mapping[str, Sequence[OffsetReset]], current: Mapping[str, Offsets], what: str
-) -> tuple[dict[str, tuple[OffsetReset, ...]], tuple[str, ...]]:
-    """Commit new offsets by group. Returns the committed ones, and a line for each refusal.
+def plan_commit(
+    admin: Admin, resets: Resets, known: Mapping[str, Offsets], topic_ids: TopicIds | None, *, is_relative: bool
+) -> OffsetChange:
+    """The change that commits new offsets by group.
 
-    current  committed offsets: if the offset stays the same, its metadata are kept
-    what     the name of the change in the journal
+    known        committed offsets: one that is committed again keeps its metadata
+    is_relative  whether the new offsets were computed from the committed ones
     """
-    former = {name: {(row.topic, row.partition): row.current for row in rows} for name, rows in plans.items() if rows}
-    new = {
-        name: {(row.topic, row.partition): CommittedOffset(row.new_offset) for row in rows}
-        for name, rows in plans.items()
+    former: dict[GroupPartition, CommittedOffset | None] = {}
+    new: dict[GroupPartition, CommittedOffset | None] = {}
+    for group, rows in resets.items():
+        for row in rows:
+            partition = row.topic, row.partition
+            same = known.get(group, {}).get(partition)
+            former[group, partition] = row.current
+            new[group, partition] = same if same and same.offset == row.new_offset else CommittedOffset(row.new_offset)
+    return Change(CommittedOffsets(admin), former, new, "reset-offsets", topic_ids, is_derived=is_relative)
+
+
+def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | None) -> tuple[Resets, tuple[str, ...]]:
+    """Carry out the change for these resets. Returns the committed ones, and a line for each error."""
+    errors = carry_out(change, prompt)
+    committed = {
+        group: [row for row in rows if errors[group, (row.topic, row.partition)] is None]
+        for group, rows in resets.items()
     }
-    entry = record_change(admin, what, former, {name: new[name] for name in former})
-    committed: dict[str, tuple[OffsetReset, ...]] = {}
-    answers: dict[str, Mapping[TopicPartition, Refused | None]] = {}
-    for name, rows in plans.items():
-        offsets = {}
-        for key, offset in new[name].items():
-            before = current.get(name, {}).get(key)
-            offsets[key] = before if before and before.offset == offset.offset else offset
-        answers[name] = alter_offsets(admin, name, offsets)
-        committed[name] = tuple(row for row in rows if answers[name].get((row.topic, row.partition)) is None)
-    if not any(committed.values()):
-        JOURNAL.forget(entry)
-    elif entry is not None and confirmation.is_interactive():
-        command = suggestions.suggest_command("consumer-groups", "undo", entry)
+    if change.resources.entry is not None and confirmation.is_interactive():
+        command = suggestions.suggest_command("consumer-groups", "undo", change.resources.entry)
         print_safely(f"To undo this: {command}", err=True)
-    return committed, render.failures(answers)
-
-
-def alter_offsets(admin: Admin, group: str, offsets: Offsets) -> Mapping[TopicPartition, Refused | None]:
-    """Commit for one group. If the whole request is refused, so is each partition."""
-    if not offsets:
-        return {}
-    try:
-        return admin.alter_group_offsets(group, offsets)
-    except Refused as refused:
-        return dict.fromkeys(offsets, refused)
+    return committed, render.failures(by_group(errors))

@@ -1,17 +1,35 @@
-"""Deleting committed offsets of a group, after they were written to the journal."""
+"""Deleting committed offsets of a group."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.changes.execution import carry_out
+from kcli.changes.journal import Document
+from kcli.changes.resources import Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset
 from kcli.command_line import dry_runs
 from kcli.errors import Refused
 from kcli.groups import lookup
-from kcli.groups.journal import JOURNAL, record_change
+from kcli.groups.changes import CommittedOffsets, GroupPartition, by_group, flattened
+from kcli.groups.commit_offsets import OffsetChange
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import consumer_groups as render
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+
+Values = Mapping[GroupPartition, CommittedOffset | None]
+
+
+class _OffsetDeletion(CommittedOffsets):
+    """Kafka's tool tells an error of the group from those of its partitions."""
+
+    def send(self, values: Values) -> Errors[GroupPartition]:
+        ((group, partitions),) = by_group(values).items()
+        return flattened({group: self.admin.delete_group_offsets(group, [*partitions])})
+
+    def to_entry(self, former: Values, new: Values) -> Document | None:
+        return super().to_entry({key: offset for key, offset in former.items() if offset is not None}, new)
 
 
 def partitions_of_topics(admin: Admin, topics: Iterable[str]) -> tuple[tuple[TopicPartition, ...], dict[str, Refused]]:
@@ -31,6 +49,7 @@ def delete_offsets(
     admin: Admin, name: str, partitions: Sequence[TopicPartition], missing: Mapping[str, Refused], *, dry_run: bool
 ) -> Report:
     """Delete the committed offsets of a group. `missing` has the topics that do not exist."""
+    ids = topic_ids(admin, {topic for topic, _ in partitions})
     committed = lookup.committed_offsets(admin, [name], {})[name]
     if dry_run:
         return dry_runs.report(
@@ -41,17 +60,14 @@ def delete_offsets(
             ),
             [f"Topic {topic} does not exist." for topic in missing],
         )
-    answers: dict[TopicPartition, Refused | None] = dict.fromkeys(partitions)
+    answers: Errors[TopicPartition] = dict.fromkeys(partitions)
     group_error = None
-    if partitions:
-        former = {key: committed[key] for key in partitions if key in committed}
-        entry = record_change(admin, "delete-offsets", {name: former}) if former else None
-        try:
-            answers |= admin.delete_group_offsets(name, partitions)
-        except Refused as refused:
-            group_error = refused
-        if group_error or not any(answers[key] is None for key in former):
-            JOURNAL.forget(entry)
+    former = {(name, key): committed.get(key) for key in partitions}
+    change = OffsetChange(_OffsetDeletion(admin), former, dict.fromkeys(former), "delete-offsets", ids)
+    try:
+        answers = by_group(carry_out(change)).get(name, {})
+    except Refused as refused:
+        group_error = refused
     failed = {key: error for key, answer in answers.items() if (error := group_error or answer)}
     data = {
         "action": "delete-offsets",

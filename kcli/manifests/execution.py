@@ -4,11 +4,13 @@ The first refusal or conflict ends the run, since later steps rely on earlier on
 that failed.
 """
 
-import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
+from kcli.changes.execution import Delivery, pauses
+from kcli.changes.outcomes import UNKNOWN
+from kcli.changes.resources import ClusterResources, Errors, Resources
 from kcli.client.admin import Admin
 from kcli.client.model.offsets import LATEST
 from kcli.command_line.progress import print_message
@@ -16,9 +18,9 @@ from kcli.errors import FAILED, SUCCESS, Failure, few_lines
 from kcli.manifests import files, journal, render, replicas
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.journal import Recorder
-from kcli.manifests.kinds import KINDS
+from kcli.manifests.kinds import KINDS, title
 from kcli.manifests.kinds.kind import Batch, Credentials, Refusals
-from kcli.manifests.model import Change, Edits, Manifest, Plan, State, Step
+from kcli.manifests.model import ID, Change, Edits, Manifest, Plan, Resource, State, Step
 from kcli.manifests.plan import diff, undo
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
@@ -26,13 +28,13 @@ from kcli.topics.record_counts import count_records_before
 
 # A batch has about this many values. The client cuts it into requests that controllers accept.
 BATCH_FIELDS = 10_000
-# How long brokers may take to learn of a change.
-VISIBLE_S = 30.0
-# The same at the end, when each change has been seen once.
+# How long brokers may take to show all results at the end, when each change has been seen once.
 FINAL_VISIBLE_S = 2.0
-FIRST_PAUSE_S, MAX_PAUSE_S = 0.02, 1.0
 # A failure lists at most this many lines.
 MAX_LINES = 20
+# Stands for any value but the requested one.
+OTHER = "\0"
+Field = tuple[Resource, str]
 
 
 class Result(NamedTuple):
@@ -44,10 +46,51 @@ class Result(NamedTuple):
     entry: str | None = None
 
 
+class _BatchValues(ClusterResources[Field, str | None]):
+    """The values of a batch. `state` is what the last read has found."""
+
+    def __init__(self, admin: Admin, batch: Batch, state: State, stop_requests: StopRequests) -> None:
+        super().__init__(admin)
+        self._batch = batch
+        self._stop_requests = stop_requests
+        self._expected = diff.outcome(batch.changes, {})
+        self.state = state
+        self.refusals: Refusals = []
+        self.new = {key: change.new[key[1]] for change in batch.changes for key in _keys(change)}
+        # A new password looks like the former one, so no read can settle it.
+        self.former = {} if batch.changes[0].step == Step.SET_PASSWORDS else self._values(self.new)
+
+    def read(self, keys: Collection[Field]) -> dict[Field, str | None]:
+        resources = {resource for resource, _ in keys}
+        others = {resource: values for resource, values in self.state.items() if resource not in resources}
+        self.state = {**others, **read_state(self.admin, resources)}
+        return self._values(keys)
+
+    def _values(self, keys: Collection[Field]) -> dict[Field, str | None]:
+        """The requested value where the state has that, which may be any id, or the absence of a whole topic."""
+        values = {}
+        for resource, field in keys:
+            expected = self._expected[resource]
+            fields = {name: expected[name] for name in (field, ID) if name in expected}
+            values[resource, field] = OTHER if diff.differences({resource: fields}, self.state) else expected[field]
+        return values
+
+    def send(self, values: Mapping[Field, str | None]) -> Errors[Field]:
+        self.refusals = KINDS[self._batch.changes[0].resource.section].send(self.admin, self._batch)
+        return {key: error for part, error in self.refusals for key in _keys(part)}
+
+    def name(self, key: Field) -> str:
+        return f"{key[1]} of {title(key[0])}"
+
+    def pause(self, seconds: float) -> None:
+        self._stop_requests.sleep(seconds)
+
+
 class Execution:
     def __init__(self, admin: Admin, plan: Plan, recorder: Recorder, options: ApplyOptions) -> None:
         self._admin, self._plan, self._recorder, self._options = admin, plan, recorder, options
         self._made = list[Change]()
+        self._is_unknown = False
         self._stop_requests = StopRequests()
 
     def run(self, credentials: Credentials, expected: Edits) -> Result:
@@ -68,7 +111,7 @@ class Execution:
         except Failure as failure:
             failures, exit_code = failure.lines, FAILED
         finally:
-            self._recorder.finish(outcome)
+            self._recorder.finish(journal.RUNNING if self._is_unknown else outcome)
         return Result(tuple(self._made), failures, exit_code, self._recorder.entry)
 
     def _continue_earlier_run(self) -> None:
@@ -87,15 +130,26 @@ class Execution:
         print_message(progress)
         self._recorder.intend(changes, state)
         if changes[0].step in replicas.STEPS:
-            refusals = self._move(changes)
+            self._move(changes)
+            self._made += changes
+            self._recorder.confirm(changes, self._wait_for(diff.outcome(changes, {}), Resources.visible_s))
         else:
-            refusals = KINDS[changes[0].resource.section].send(self._admin, Batch(changes, credentials))
-        accepted = _without(changes, [change for change, _ in refusals])
-        self._made += accepted
-        self._recorder.confirm(accepted, state)
-        if refusals:
+            self._send(Batch(changes, credentials), state)
+
+    def _send(self, batch: Batch, state: State) -> None:
+        """Values whose requests have no clear answer stay in the entry: the cluster may have them."""
+        values = _BatchValues(self._admin, batch, state, self._stop_requests)
+        delivery = Delivery(values, values.former, values.new)
+        try:
+            delivery.send()
+            delivery.read_back()
+        finally:
+            self._is_unknown = delivery.outcome == UNKNOWN
+            self._made += _parts(batch.changes, delivery.made)
+            self._recorder.confirm(_parts(batch.changes, delivery.possibly_made), values.state)
+        errors = delivery.results()
+        if refusals := [(part, error) for part, error in values.refusals if any(errors[key] for key in _keys(part))]:
             raise _failure("The cluster has refused:", render.refusals(refusals))
-        self._recorder.confirm((), self._wait_for(diff.outcome(changes, {}), VISIBLE_S))
 
     def _no_longer_empty(self, changes: Sequence[Change]) -> list[str]:
         """The user has agreed to delete these topics because they had no records."""
@@ -104,23 +158,21 @@ class Execution:
         counts = count_records_before(self._admin, dict.fromkeys(empty, LATEST)) if empty else {}
         return [f"topic {name} was empty, and may have records now" for name in empty if counts.get(name) != 0]
 
-    def _move(self, changes: Sequence[Change]) -> Refusals:
+    def _move(self, changes: Sequence[Change]) -> None:
         report = replicas.move(self._admin, changes, self._options)
         if report.exit_code > FAILED:
             raise Stopped(report.exit_code)
         if report.failed or report.failures:
             raise _failure("The reassignment has not been completed.", report.failures)
-        return []
 
     def _wait_for(self, expected: Edits, timeout_s: float) -> State:
         """Read the cluster until it has these values. Raises Failure: it does not get them."""
-        deadline, pause_s = time.monotonic() + timeout_s, FIRST_PAUSE_S
-        while differences := diff.differences(expected, state := read_state(self._admin, expected)):
-            if time.monotonic() >= deadline:
-                raise _failure("The cluster does not have what it should; somebody may have changed it:", differences)
+        for pause_s in pauses(timeout_s):
             self._stop_requests.sleep(pause_s)
-            pause_s = min(2 * pause_s, MAX_PAUSE_S)
-        return state
+            state = read_state(self._admin, expected)
+            if not (differences := diff.differences(expected, state)):
+                return state
+        raise _failure("The cluster does not have what it should; somebody may have changed it:", differences)
 
 
 def fill_empty_cluster(admin: Admin, manifest: Manifest) -> None:
@@ -151,10 +203,14 @@ def _batches(changes: Sequence[Change]) -> Iterator[list[Change]]:
         yield batch
 
 
-def _without(changes: Sequence[Change], parts: Sequence[Change]) -> list[Change]:
-    refused = {(part.resource, field) for part in parts for field in part.new}
+def _keys(change: Change) -> list[Field]:
+    return [(change.resource, field) for field in change.new]
+
+
+def _parts(changes: Sequence[Change], keys: Collection[Field]) -> list[Change]:
+    """The changes with only these values."""
     return [
         change.part(fields)
         for change in changes
-        if (fields := [field for field in change.new if (change.resource, field) not in refused])
+        if (fields := [field for field in change.new if (change.resource, field) in keys])
     ]

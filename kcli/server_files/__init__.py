@@ -51,6 +51,19 @@ def _is_known(name: str) -> bool:
     return any(name in table for table in (TOPIC, BROKER, DYNAMIC, GROUP, CLIENT_QUOTAS)) or name == "interval.ms"
 
 
+def is_plain_config(name: str, *, of_listener: bool = True) -> bool:
+    """Whether brokers know a config, and report its value. With `of_listener`, it may have a listener's prefix."""
+    from kcli_server.model.settings.broker import BROKER, DYNAMIC
+    from kcli_server.model.settings.definition import Type
+    from kcli_server.model.settings.group import CLIENT_METRICS, GROUP
+    from kcli_server.model.settings.topic import TOPIC
+
+    if of_listener and name.startswith("listener.name."):
+        name = name.split(".", 3)[-1]
+    types = {table[name].type for table in (TOPIC, BROKER, DYNAMIC, GROUP, CLIENT_METRICS) if name in table}
+    return bool(types) and Type.PASSWORD not in types
+
+
 def without_units_in_pairs(pairs: Iterable[str]) -> tuple[str, ...]:
     """`without_units` for texts like log.retention.ms=7d."""
     parts = (pair.partition("=") for pair in pairs)

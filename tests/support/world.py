@@ -223,6 +223,9 @@ class World(
             return Refused(NO_ANSWER, f"Broker {resource.name} is not in the cluster, or not alive")
         return None
 
+    def pause(self, seconds: float) -> None:
+        """No time passes in this cluster."""
+
     def fail_over_quota(self) -> None:
         """This cluster never waits."""
 
@@ -290,6 +293,8 @@ class World(
         )
 
     def _source(self, broker: str, setting: str) -> str:
+        if not broker:
+            return "DYNAMIC_DEFAULT_BROKER_CONFIG"
         return "STATIC_BROKER_CONFIG" if (broker, setting) in self.in_files else "DYNAMIC_BROKER_CONFIG"
 
     def _settings(self, name: str) -> tuple[Setting, ...]:

@@ -54,6 +54,9 @@ class Admin(Protocol):
     def within(self, timeout_ms: int) -> AbstractContextManager[None]:
         """Limit the time of all calls in this block, whatever the user's time-outs are."""
 
+    def pause(self, seconds: float) -> None:
+        """Wait between two calls, by the clock of this client."""
+
     def fail_over_quota(self) -> None:
         """From now on, refuse changes at once that exceed the client's controller_mutation_rate, instead of waiting."""
 

@@ -131,7 +131,7 @@ class BlockingConnection:
         except (struct.error, ValueError) as error:
             raise Refused(ErrorCode.INVALID_REQUEST, f"The values do not fit into a request {name}: {error}") from error
         responses = self._exchange(api_codec.key, version, bodies, timeout_s, name)
-        if request_trace.tracer:
+        if request_trace.tracer and not request_trace.is_optional:
             for body, response in zip(bodies, responses, strict=True):
                 request_trace.tracer.on_response(api_codec.key, version, [body], response)
         try:

@@ -99,6 +99,10 @@ class BrokerConnections:
         finally:
             self.request_ms, self.call_ms = former
 
+    def pause(self, seconds: float) -> None:
+        """See kcli.client.admin.admin_interface.Admin."""
+        self.ports.sleep(seconds)
+
     # -- metadata
 
     def metadata(self, topics: Sequence[MetadataRequestTopic] | None) -> MetadataResponse:

@@ -3,9 +3,9 @@
 Each key has its own result: a key without a leader, or with a broker that does not respond, does not keep results from
 the others. Keys that do not fit into one request are split into several.
 
-A change whose response was lost may have been made. It is sent again, as Kafka's admin client does: each request names
-the wanted state, so repeating it does no harm. Where the second request would fail because the first was carried out (a
-topic exists by then, or is deleted), `find_results` looks at the cluster first.
+A change that timed out or lost its response may have been made. It is sent again, as Kafka's admin client does: each
+request names the wanted state, so repeating it does no harm. Where the second request would fail because the first was
+carried out (a topic exists by then, or is deleted), `find_results` looks at the cluster first.
 Source: KafkaAdminClient (Call.fail), AdminApiDriver.
 """
 
@@ -193,7 +193,7 @@ def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = la
 def _request_from_broker(
     send: RequestKeys[Key, Answer], broker: int, requests: Iterable[list[Key]], retry_times: RetryTimes
 ) -> tuple[dict[Key, Answer | Refused | Unreachable], list[Key]]:
-    """The results of one broker, and the keys whose request may have been carried out without a response."""
+    """The results of one broker, and the keys whose request may have been carried out without a clear answer."""
     results: dict[Key, Answer | Refused | Unreachable] = {}
     without_response: list[Key] = []
     lost_connection: Unreachable | None = None
@@ -219,4 +219,5 @@ def _request_from_broker(
             results |= {
                 key: new_results[key] if key in new_results else Refused(ErrorCode.UNKNOWN_SERVER_ERROR) for key in keys
             }
-    return results, without_response
+    errors = {key: result.code for key, result in results.items() if isinstance(result, Refused)}
+    return results, [*without_response, *(key for key, code in errors.items() if code == ErrorCode.REQUEST_TIMED_OUT)]

@@ -1,6 +1,6 @@
 """Consumer groups as their coordinators describe them, their committed offsets, and their lag."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from kcli.client.model import Broker, TopicPartition
@@ -110,23 +110,6 @@ class OffsetReset(NamedTuple):
     def repeated(self) -> int:
         """The number of records that the group would read again."""
         return max(0, self.current.offset - self.new_offset) if self.current else 0
-
-
-class OffsetChange(NamedTuple):
-    """An entry of the journal of offset changes.
-
-    former  the committed offsets before the change, by group and partition; None: there was none
-    new     the offsets after the change; empty in entries from older versions
-    undoes  the entry that this change reverted
-    """
-
-    id: str
-    cluster_id: str | None
-    when: str
-    what: str
-    former: Mapping[str, Mapping[TopicPartition, CommittedOffset | None]]
-    new: Mapping[str, Mapping[TopicPartition, CommittedOffset | None]] = {}
-    undoes: str | None = None
 
 
 class PartitionLag(NamedTuple):

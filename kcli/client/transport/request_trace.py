@@ -32,14 +32,16 @@ class RequestTracer(Protocol):
 
 
 tracer: RequestTracer | None = None  # of this process
+is_optional = False
 
 
 @contextmanager
 def optional_requests() -> Iterator[None]:
-    """The tracer does not get the requests of this block: the command needs no rights for them."""
-    global tracer
-    former, tracer = tracer, None
+    """The tracer does not get the admin requests of this block: the command needs no permission for them."""
+    global is_optional
+    former = is_optional
+    is_optional = True
     try:
         yield
     finally:
-        tracer = former
+        is_optional = former

@@ -1,27 +1,69 @@
 """kcli acls --add, --remove, history, undo. The journal records what was added and removed."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from kcli.access import authorizer
 from kcli.changes import change_history, journal
-from kcli.changes.journal import UNDO, Change
+from kcli.changes.execution import Change, carry_out, raise_first_error
+from kcli.changes.journal import UNDO, ChangeEntry, Document
+from kcli.changes.resources import ClusterResources, Errors
+from kcli.changes.undo import plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model.acls import Acl, AclRemoval, ResourcePattern
-from kcli.command_line import confirmation, options
+from kcli.command_line import confirmation, options, prompts
+from kcli.command_line.confirmation import Prompt
 from kcli.command_line.printing import print_safely
 from kcli.commands.acls import plan, render
 from kcli.errors import Refused
 from kcli.report import Report
 
 JOURNAL = journal.journal_of_changes("acls")
+# For more resources than this, one request for all ACLs is quicker than one for each.
+MAX_DESCRIBED_PATTERNS = 20
+
+
+class Acls(ClusterResources[Acl, bool]):
+    """The value is whether an ACL exists."""
+
+    journal = JOURNAL
+
+    def read(self, keys: Collection[Acl]) -> dict[Acl, bool]:
+        patterns = dict.fromkeys(acl.pattern for acl in keys)
+        filters = [None] if len(patterns) > MAX_DESCRIBED_PATTERNS else patterns
+        existing = {acl for pattern in filters for acl in self.admin.describe_acls(pattern)}
+        return {acl: acl in existing for acl in keys}
+
+    def send(self, values: Mapping[Acl, bool]) -> Errors[Acl]:
+        added = [acl for acl, exists in values.items() if exists]
+        removals = {AclRemoval(*acl): acl for acl, exists in values.items() if not exists}
+        errors = dict(self.admin.create_acls(added)) if added else {}
+        try:
+            counts = self.admin.delete_acls(removals) if removals else {}
+        except Refused as refused:
+            counts = dict.fromkeys(removals, refused)
+        return errors | {removals[removal]: count for removal, count in counts.items() if isinstance(count, Refused)}
+
+    def name(self, key: Acl) -> str:
+        entry, pattern = key.entry, key.pattern
+        return f"the ACL {entry.permission} {entry.principal} {entry.operation} on {pattern.kind} {pattern.name}"
+
+    def to_entry(self, former: Mapping[Acl, bool], new: Mapping[Acl, bool]) -> Document | None:
+        changed = [acl for acl in new if new[acl] != former[acl]]
+        added = render.data([acl for acl in changed if new[acl]])
+        removed = render.data([acl for acl in changed if not new[acl]])
+        return {"former": removed, "new": added} if changed else None
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[dict[Acl, bool], dict[Acl, bool]]:
+        new = dict.fromkeys(plan.of_data(entry.former), False) | dict.fromkeys(plan.of_data(entry.new or ()), True)
+        return {acl: not exists for acl, exists in new.items()}, new
 
 
 def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
     """Create the ACLs that do not exist yet. Raises Refused."""
-    patterns = dict.fromkeys(acl.pattern for acl in requested)
-    existing = {acl for pattern in patterns for acl in admin.describe_acls(pattern)}
-    old = [acl for acl in requested if acl in existing]
-    new = [acl for acl in requested if acl not in existing]
+    acls = Acls(admin)
+    exists = acls.read(requested)
+    old = [acl for acl in requested if exists[acl]]
+    new = [acl for acl in requested if not exists[acl]]
     data = {"changed": not dry_run, "added": render.data(new), "existing": render.data(old)}
     for host, normalized in plan.unmatched_hosts(new).items():
         print_safely(render.unmatched(host, normalized), err=True)
@@ -34,13 +76,12 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
     if dry_run:
         return Report(render.existing(old) + render.outlook("added", plan.by_pattern(new)), data)
     text = render.existing(old) + render.adding(plan.by_pattern(new))
-    if new:
-        try:
-            _change(admin, "add", new, (), former=[], new=render.data(new))
-        except Refused:
-            # Kafka's tool says what it adds before it is refused.
-            options.print_notice(text.removesuffix("\n"))
-            raise
+    try:
+        raise_first_error(carry_out(Change(acls, exists, dict.fromkeys(new, True), "add")))
+    except Refused:
+        # Kafka's tool says what it adds before it is refused.
+        options.print_notice(text.removesuffix("\n"))
+        raise
     return Report(text, data)
 
 
@@ -54,16 +95,16 @@ def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
 
 def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool) -> Report:
     """Delete ACLs, after a question for each resource. Raises Failure if there is no terminal to ask at."""
+    existing = {pattern: admin.describe_acls(pattern) for pattern in requested}
     if not dry_run and not force:
-        subject = confirmation.Subject(admin)
         requested = {
             pattern: rows
             for pattern, rows in requested.items()
-            if confirmation.ask_as_kafka(render.question(pattern, rows), subject)
+            if confirmation.ask_as_kafka(render.question(pattern, rows))
         }
     removals = plan.removals(requested)
-    existing = {pattern: admin.describe_acls(pattern) for pattern in dict.fromkeys(row.pattern for row in removals)}
-    removed = sorted({acl for row in removals for acl in existing[row.pattern] if row.entry in (None, acl.entry)})
+    existing = {pattern: existing[pattern] for pattern in requested}
+    removed = _matching(removals, existing)
     data = {"changed": not dry_run, "removed": render.data(removed)}
     if removals and not removed:
         print_safely("There is no such ACL: nothing was removed.", err=True)
@@ -71,31 +112,27 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
             print_safely(line, err=True)
     if dry_run:
         return Report(render.outlook("removed", plan.by_pattern(removed)), data)
-    if removed:
-        _change(admin, "remove", (), removals, former=render.data(removed))
+    if prompts.was_answered() and _matching(removals, {key: admin.describe_acls(key) for key in existing}) != removed:
+        raise confirmation.changed_meanwhile("Somebody else has changed these ACLs")
+    change = Change(Acls(admin), dict.fromkeys(removed, True), dict.fromkeys(removed, False), "remove")
+    raise_first_error(carry_out(change))
     return Report("", data)
 
 
-def _change(admin: Admin, what: str, added: Sequence[Acl], removed: Sequence[AclRemoval], **recorded: object) -> None:
-    """Add and remove ACLs, after the change was written to the journal. Raises Refused: a part was refused, or all."""
-    with JOURNAL.keeping(admin.cluster_id(), what, **recorded):
-        answers: list[int | Refused | None] = []
-        answers += admin.create_acls(added).values() if added else ()
-        answers += admin.delete_acls(removed).values() if removed else ()
-        refusals = [answer for answer in answers if isinstance(answer, Refused)]
-        if refusals and len(refusals) == len(answers):
-            raise refusals[0]
-    # In spite of refusals, the rest was changed and can be undone.
-    if refusals:
-        raise refusals[0]
+def _matching(removals: Sequence[AclRemoval], existing: Mapping[ResourcePattern, Sequence[Acl]]) -> list[Acl]:
+    return sorted({acl for row in removals for acl in existing[row.pattern] if row.entry in (None, acl.entry)})
 
 
-def _line(change: Change) -> str:
+def _line(change: ChangeEntry) -> str:
     acls = render.history(plan.of_data(change.former), plan.of_data(change.new or ()))
     return f"{change.id}  {'undo: ' if change.what == UNDO else ''}{acls}"
 
 
-history = change_history.history_command(JOURNAL, "List the ACLs that were added and removed from here.", _line)
+def _data(change: ChangeEntry) -> Document:
+    return journal.entry_data(change._replace(new=None) if change.what == "remove" else change)
+
+
+history = change_history.history_command(JOURNAL, "List the ACLs that were added and removed from here.", _line, _data)
 
 
 @change_history.undo_command(JOURNAL)
@@ -106,14 +143,14 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "added": [], "existing": [], "removed": []})
-    existing = {*admin.describe_acls()}
-    former = plan.of_data(change.former)
-    to_add = [acl for acl in former if acl not in existing]
-    to_remove = [acl for acl in plan.of_data(change.new or ()) if acl in existing]
+    reverse = plan_undo(Acls(admin), change).change
+    missing = {acl: exists for acl, exists in reverse.new.items() if exists != reverse.former[acl]}
+    to_add = [acl for acl, exists in missing.items() if exists]
+    to_remove = [acl for acl, exists in missing.items() if not exists]
     data = {
         "changed": bool(to_add or to_remove) and not dry_run,
         "added": render.data(to_add),
-        "existing": render.data(existing.intersection(former)),
+        "existing": render.data([acl for acl, exists in reverse.new.items() if exists and acl not in missing]),
         "removed": render.data(to_remove),
     }
     if not to_add and not to_remove:
@@ -121,8 +158,6 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if dry_run:
         parts = [(word, acls) for word, acls in (("added", to_add), ("removed", to_remove)) if acls]
         return Report("".join(render.outlook(word, plan.by_pattern(acls)) for word, acls in parts), data)
-    subject = confirmation.Subject(admin)
-    confirmation.confirm_plan(render.undo_lines(to_add, to_remove), "Undo the change?", yes=yes, subject=subject)
-    recorded = {"former": render.data(to_remove), "new": render.data(to_add), "undoes": change.id}
-    _change(admin, UNDO, to_add, [AclRemoval(*acl) for acl in to_remove], **recorded)
+    prompt = Prompt(render.undo_lines(to_add, to_remove), "Undo the change?", yes)
+    raise_first_error(carry_out(reverse._replace(new=missing), prompt))
     return Report(render.adding(plan.by_pattern(to_add)) + render.removing(plan.by_pattern(to_remove)), data)

@@ -9,12 +9,11 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.client.model import Setting, SettingChange, Synonym
+from kcli.client.connection import properties
+from kcli.client.model import Setting, Synonym
 from kcli.client.model.quotas import CLIENT, CLIENT_QUOTAS, IP, IP_QUOTAS, USER, Entity
-from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, SettingDifference, SettingsEdit
+from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities, SettingDifference
 from kcli.errors import Setup
-from kcli.topics.plan import retention
-from kcli.topics.plan.retention import RetentionLimits
 
 # In the order of Kafka's tool, with the options that name one of each.
 TYPES = {
@@ -39,6 +38,8 @@ OWN_SOURCES = {
     "client-metrics": "DYNAMIC_CLIENT_METRICS_CONFIG",
     "groups": "DYNAMIC_GROUP_CONFIG",
 }
+# The first of these that has a value counts.
+BROKER_LEVELS = ("DYNAMIC_BROKER_CONFIG", "DYNAMIC_DEFAULT_BROKER_CONFIG", "STATIC_BROKER_CONFIG", "DEFAULT_CONFIG")
 FORMAT = (
     'Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group '
     "values which contain commas."
@@ -166,13 +167,6 @@ def parse_names(text: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(filter(None, (name.strip() for name in text.split(",")))))
 
 
-def changes(new: Mapping[str, str], deleted: Iterable[str]) -> tuple[SettingChange, ...]:
-    return (
-        *(SettingChange(name, value) for name, value in new.items()),
-        *(SettingChange(name, None, "delete") for name in deleted),
-    )
-
-
 def unknown_loggers(settings: Iterable[Setting], names: Iterable[str]) -> None:
     """Check that the broker has all these loggers. Raises Setup."""
     loggers = {setting.name for setting in settings}
@@ -286,14 +280,33 @@ def defaults(settings: Iterable[Setting], former: Mapping[str, str | None]) -> d
     return {row.name: row.value for row in settings if row.name in former and former[row.name] is None}
 
 
-def shorter_retention(edit: SettingsEdit, settings: Iterable[Setting]) -> RetentionLimits:
-    """The new limits of a topic's records that are lower than before.
+def values_after(settings: Iterable[Setting], source: str | None, changes: Mapping[str, object]) -> dict[str, object]:
+    """The values in effect at a broker after some were set or deleted at the level `source`."""
+    values: dict[str, object] = {}
+    for setting in settings:
+        levels: dict[str | None, object] = {
+            row.source: row.value for row in setting.synonyms if row.name == setting.name
+        }
+        levels = {setting.source: setting.value, **levels} if not setting.synonyms else levels
+        if setting.name in changes:
+            levels[source] = changes[setting.name]
+        values[setting.name] = next((levels[level] for level in BROKER_LEVELS if levels.get(level) is not None), None)
+    return values
 
-    `settings` has those of RETENTION before the edit.
-    """
-    before = {setting.name: setting.value for setting in settings}
-    after = before | {name: edit.defaults.get(name) if value is None else value for name, value in edit.new.items()}
-    return retention.shorter_limits(before, after)
+
+def is_same_value(left: object, right: object) -> bool:
+    """Brokers report a value in their own spelling: 0.5 for 0.50, and a list without spaces and repetitions."""
+    return left == right or (left is not None and right is not None and _plain(str(left)) == _plain(str(right)))
+
+
+def _plain(text: str) -> float | frozenset[str]:
+    number = _parse_number(text.strip())
+    return frozenset(filter(None, text.lower().replace(" ", "").split(","))) if number is None else number
+
+
+def looks_secret(name: str, value: object) -> bool:
+    """Whether the name of a config says that it is secret, or its value is a URL with a password."""
+    return bool(properties.SECRET.search(name)) or properties.hide_url_passwords(str(value)) != str(value)
 
 
 def secret(settings: Iterable[Setting], names: Iterable[str]) -> list[str]:

@@ -134,6 +134,12 @@ def losses(shorter: RetentionLimits, expired: int | None) -> tuple[str, ...]:
     return tuple(lines)
 
 
+def compaction_loss(records: int | None) -> str:
+    """The effect of compaction on topics with this number of records, if it is known."""
+    count = "" if records is None else f": there are {records} now"
+    return f"Brokers delete all records but the last of each key, and those without a key{count}."
+
+
 def edit_data(edit: SettingsEdit, *, changed: bool) -> dict[str, object]:
     """For --output json."""
     entities = edit.entities

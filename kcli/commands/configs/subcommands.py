@@ -4,15 +4,17 @@ from contextlib import ExitStack
 
 import click
 
+from kcli import server_files
 from kcli.changes import change_history
+from kcli.changes.journal import ChangeEntry, entry_data
 from kcli.client.admin import Admin
-from kcli.client.connection import contexts, target
+from kcli.client.connection import contexts, properties, target
 from kcli.client.model import ConfigResource, Setting
 from kcli.command_line import options
 from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
-from kcli.commands.configs.journal import JOURNAL, Change
+from kcli.commands.configs.resources import JOURNAL, Values, entities_of
 from kcli.errors import Failure, Refused, Usage
 from kcli.reassignments.plan import throttles
 from kcli.report import Report
@@ -21,13 +23,33 @@ from kcli.text.spelling import did_you_mean
 SECRET = "secrets, which cannot be undone"
 
 
-def _line(change: Change) -> str:
-    entity, values = _entity_names(change.types, change.names), render.history(change.former, change.new)
-    return f"{change.id}  {change.what} {entity}: {values or SECRET}"
+def _without_secrets(change: ChangeEntry) -> ChangeEntry:
+    """Earlier releases wrote the values of plugins to the journal."""
+    if entities_of(change).types != ("brokers",):
+        return change
+
+    def hidden(values: Values) -> Values:
+        return {
+            name: value if value is None or server_files.is_plain_config(name) else properties.HIDDEN
+            for name, value in values.items()
+        }
+
+    return change._replace(former=hidden(change.former), new=hidden(change.new or {}))
+
+
+def _line(change: ChangeEntry) -> str:
+    shown = _without_secrets(change)
+    values = render.history(shown.former, shown.new or {})
+    return f"{change.id}  {change.what} {_entity_names(*entities_of(change))}: {values or SECRET}"
+
+
+def _data(change: ChangeEntry) -> dict[str, object]:
+    shown = _without_secrets(change)
+    return {**entry_data(shown), "new": shown.new or {}, "defaults": shown.details.get("defaults", {})}
 
 
 history = change_history.history_command(
-    JOURNAL, "List the changes of settings that were made from here, with the values before and after.", _line
+    JOURNAL, "List the changes of settings that were made from here, with the values before and after.", _line, _data
 )
 
 
@@ -40,19 +62,12 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "entity": [], "settings": []})
     if not change.former:
-        entity = _entity_names(change.types, change.names)
+        entity = _entity_names(*entities_of(change))
         raise Failure(
             f"The former password of {entity} is unknown: brokers do not report passwords",
             "To undo an earlier change, name it: 'kcli configs history' lists them.",
         )
-    new = {name: str(value) for name, value in change.former.items() if value is not None}
-    deleted = [name for name, value in change.former.items() if value is None]
-    entities = ConfigEntities(change.types, change.names)
-    # Brokers refuse to delete a quota that is not set.
-    if entities.has_quotas:
-        current = admin.describe_client_quotas(dict(plan.entity(entities))).get(plan.entity(entities), {})
-        deleted = [name for name in deleted if name in current]
-    return alter.alter(admin, entities, new, deleted, dry_run=dry_run, yes=yes, undoes=change)
+    return alter.undo(admin, change, dry_run=dry_run, yes=yes)
 
 
 @click.command(

@@ -2,12 +2,14 @@
 
 from collections.abc import Sequence
 
+from kcli.changes.execution import carry_out
 from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
-from kcli.command_line import confirmation, dry_runs, unknown
+from kcli.command_line import dry_runs, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.errors import Refused
 from kcli.groups import delete_committed, lookup
-from kcli.groups.journal import JOURNAL, record_change
+from kcli.groups.changes import GroupDeletion
 from kcli.groups.options import GroupsRequest
 from kcli.groups.render import consumer_groups as render
 from kcli.report import Report
@@ -19,18 +21,10 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
     names = lookup.choose_groups(admin, request.group, missing, all_groups=request.all_groups)
     if request.dry_run:
         return _planned_deletion(admin, names, missing)
-    if names and request.all_groups:
-        subject = confirmation.Subject(admin, groups=names)
-        confirmation.confirm_plan(
-            [f"  {name}" for name in names], "Delete these groups?", yes=request.yes, subject=subject
-        )
-    committed = admin.list_group_offsets(names) if names else {}
-    former = {name: offsets for name, offsets in committed.items() if offsets and not isinstance(offsets, Refused)}
-    entry = record_change(admin, "delete", former) if former else None
-    results = admin.delete_groups(names) if names else {}
-    answers = {name: results[name] for name in names}
-    if all(answers[name] for name in former):
-        JOURNAL.forget(entry)
+    prompt = (
+        Prompt([f"  {name}" for name in names], "Delete these groups?", request.yes) if request.all_groups else None
+    )
+    answers = carry_out(GroupDeletion(admin, admin.delete_groups).plan(names), prompt)
     failed = {name: refused for name, refused in answers.items() if refused}
     data = {
         "action": "delete",

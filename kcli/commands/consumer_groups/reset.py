@@ -6,15 +6,17 @@ again, and asks; the former offsets go into the journal, from which `kcli consum
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.groups import EMPTY, OffsetReset
+from kcli.client.model.groups import EMPTY
 from kcli.client.model.offsets import EARLIEST
 from kcli.command_line import confirmation, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.command_line.printing import print_safely
 from kcli.errors import Refused
 from kcli.groups import lookup, reset_scope
-from kcli.groups.commit_offsets import commit_resets
+from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
@@ -22,8 +24,6 @@ from kcli.groups.render import resets as render
 from kcli.groups.reset_scenario import Offsets, ResetScenario
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
-
-Resets = Mapping[str, Sequence[OffsetReset]]
 
 
 def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
@@ -42,21 +42,22 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
     if not request.all_topics:
         reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
+    ids = topic_ids(admin, {topic for keys in partitions.values() for topic, _ in keys}) if request.execute else None
     new_offsets = scenario.offsets(admin, partitions, committed, failed)
     without_record = scenario.without_record
     notes += [
         render.no_record_warnings(key for key in without_record if key in new_offsets[name]) for name in committed
     ]
-    plans = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
+    plans: Resets = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
     unknown_lines = unknown.error_lines(failed)
     for line in _skipped_records(admin, without_record, plans):
         print_safely(line, err=True)
     preview = render.reset_preview(plans).splitlines()
     failures: tuple[str, ...] = ()
     if request.execute and any(plans.values()):
-        subject = confirmation.Subject(admin, {row.topic for rows in plans.values() for row in rows}, plans.keys())
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=request.yes, subject=subject)
-        plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
+        change = plan_commit(admin, plans, committed, ids, is_relative=request.scenario.is_relative)
+        prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
+        plans, failures = commit_resets(change, plans, prompt)
     elif any(plans.values()) and confirmation.is_interactive():
         confirmation.show_plan(preview)
     if not request.execute:

@@ -1,20 +1,21 @@
 """kcli consumer-groups history, undo, copy: list and undo changes, and copy a group's offsets to another group."""
 
-from collections.abc import Mapping
-
 import click
 
 from kcli.changes import change_history
-from kcli.changes.journal import UNDO
+from kcli.changes.execution import carry_out
+from kcli.changes.resources import topic_ids
+from kcli.changes.undo import plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
 from kcli.command_line import confirmation, dry_runs, options, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.errors import Failure, Refused, Usage
 from kcli.groups import lookup
-from kcli.groups.commit_offsets import alter_offsets, commit_resets
+from kcli.groups.changes import JOURNAL, CommittedOffsets, by_group
+from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
 from kcli.groups.connected import own_connection
-from kcli.groups.journal import JOURNAL, record_change
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import resets as render
 from kcli.report import Report
@@ -38,35 +39,24 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), render.journal_entry)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"action": "undo", "change": None})
-    for name in change.former:
+    recorded = render.parse_offset_rows(change.former)
+    for name in recorded:
         _require_inactive(admin, name)
-    deleted: lookup.Failed = {}
-    existing = lookup.existing_partitions(admin, {key for keys in change.former.values() for key in keys}, deleted)
-    lost = {key for offsets in change.former.values() for key, offset in offsets.items() if offset is not None}
-    former = {
-        name: {key: offsets[key] for key in offsets if key in existing} for name, offsets in change.former.items()
-    }
-    former = {name: offsets for name, offsets in former.items() if offsets}
-    committed = lookup.committed_offsets(admin, tuple(former), {})
-    current = {name: {key: committed[name].get(key) for key in offsets} for name, offsets in former.items()}
-    failures = unknown.error_lines({key: refused for key, refused in deleted.items() if key in lost})
+    reverse, skipped = plan_undo(CommittedOffsets(admin), change)
+    lost = {partition: error for (name, partition), error in skipped.items() if recorded[name][partition] is not None}
+    failures = unknown.error_lines(lost)
+    current = by_group({key: reverse.former.get(key) for key in reverse.new})
     if dry_run:
-        return dry_runs.report(render.planned_offsets(current, former), failures)
-    subject = confirmation.Subject(admin, {topic for topic, _ in existing}, former.keys())
-    confirmation.confirm_plan(
-        [*failures, *render.undo_preview(current, former)], "Restore these offsets?", yes=yes, subject=subject
-    )
-    new_entry = record_change(admin, UNDO, current, former, change.id)
-    answers = {name: _restore(admin, name, offsets) for name, offsets in former.items()}
-    if all(refused for results in answers.values() for refused in results.values()):
-        JOURNAL.forget(new_entry)
-    restored = {
-        name: {key: offset for key, offset in offsets.items() if answers[name].get(key) is None}
-        for name, offsets in former.items()
-    }
-    text = "\n".join([f"Offsets are as they were before {change.what}:", *render.undo_preview(current, restored), ""])
-    data = {"action": "undo", "change": render.change_data(change._replace(former=restored))}
-    return Report(text, data, (*failures, *render.failures(answers)))
+        return dry_runs.report(render.planned_offsets(current, by_group(reverse.new)), failures)
+    preview = render.undo_preview(current, by_group(reverse.new))
+    errors = carry_out(reverse, Prompt([*failures, *preview], "Restore these offsets?", yes))
+    restored = by_group({key: offset for key, offset in reverse.new.items() if errors[key] is None})
+    # A user at a terminal has seen the lines with the prompt.
+    is_shown = confirmation.is_interactive() and not any(errors.values())
+    lines = [f"Offsets are as they were before {change.what}{'.' if is_shown else ':'}"] if restored else []
+    lines += [] if is_shown else render.undo_preview(current, restored)
+    data = {"action": "undo", "change": render.change_data(change._replace(former=render.offset_rows(restored)))}
+    return Report("".join(f"{line}\n" for line in lines), data, (*failures, *render.failures(by_group(errors))))
 
 
 @click.command(
@@ -93,6 +83,8 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
         raise Usage(f"FROM and TO are the same group: {source}")
     lookup.describe_groups(admin, [source], {})
     _require_inactive(admin, target)
+    # The offsets are read again after the ids, so that those of a replaced topic do not pass for its successor's.
+    ids = topic_ids(admin, {name for name, _ in lookup.committed_offsets(admin, [source], {})[source]})
     committed = {name: lookup.committed_offsets(admin, [name], {})[name] for name in (source, target)}
     scopes = plan.parse_scopes(topic)
     offsets: dict[TopicPartition, CommittedOffset] = {
@@ -109,16 +101,14 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
         for key, offset in offsets.items()
         if key in existing
     )
-    plans: Mapping[str, tuple[OffsetReset, ...]] = {target: resets}
+    plans: Resets = {target: resets}
     unknown_lines = unknown.error_lines(failed)
     failures: tuple[str, ...] = ()
     if resets and not dry_run:
         preview = render.reset_preview(plans).splitlines()
-        subject = confirmation.Subject(admin, {row.topic for row in resets}, [target])
-        confirmation.confirm_plan(
-            [*unknown_lines, *preview], f"Commit these offsets for {target}?", yes=yes, subject=subject
-        )
-        plans, failures = commit_resets(admin, plans, {target: {**committed[target], **offsets}}, "copy")
+        prompt = Prompt([*unknown_lines, *preview], f"Commit these offsets for {target}?", yes)
+        change = plan_commit(admin, plans, {target: {**committed[target], **offsets}}, ids, is_relative=False)
+        plans, failures = commit_resets(change._replace(action="copy"), plans, prompt)
     data = {
         "action": "copy",
         "from": source,
@@ -127,22 +117,6 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
         "failed": unknown.errors_data(failed),
     }
     return Report(render.table(plans), data, (*unknown_lines, *failures))
-
-
-def _restore(
-    admin: Admin, group: str, offsets: Mapping[TopicPartition, CommittedOffset | None]
-) -> dict[TopicPartition, Refused | None]:
-    """Commit former offsets, and delete those that did not exist."""
-    committed = {key: offset for key, offset in offsets.items() if offset is not None}
-    answers = dict(alter_offsets(admin, group, committed))
-    to_delete = [key for key, offset in offsets.items() if offset is None]
-    if not to_delete:
-        return answers
-    try:
-        return answers | dict(admin.delete_group_offsets(group, to_delete))
-    except Refused as refused:
-        # A deleted group has no offsets any more.
-        return answers | dict.fromkeys(to_delete, None if refused.code == ErrorCode.GROUP_ID_NOT_FOUND else refused)
 
 
 def _require_inactive(admin: Admin, group: str) -> None:

@@ -4,19 +4,24 @@ Beyond Kafka: the former levels are written to a journal before each change, and
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 import click
 
 from kcli.brokers.plan import features as plan
-from kcli.changes import change_history, journal
-from kcli.changes.journal import UNDO, Change
+from kcli.changes import change_history
+from kcli.changes.execution import Change, carry_out
+from kcli.changes.journal import ChangeEntry
+from kcli.changes.resources import Errors
+from kcli.changes.undo import plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model.features import Feature
-from kcli.command_line import argparse4j, confirmation, options
+from kcli.command_line import argparse4j, options
+from kcli.command_line.confirmation import Prompt
 from kcli.commands.features import render
-from kcli.errors import Failure, Refused, Usage
+from kcli.commands.features.levels import JOURNAL, FeatureLevels
+from kcli.errors import Failure, Usage
 from kcli.report import Report
 from kcli.server_files import render as levels_render
 
@@ -27,7 +32,6 @@ EXAMPLES = """
     kcli features disable --feature share.version
     kcli features undo
 """
-JOURNAL = journal.journal_of_changes("features")
 
 
 @contextmanager
@@ -149,29 +153,20 @@ def _requested_levels(action: str, levels: LevelOptions) -> dict[str, int]:
     return plan.requested_levels(action, [*rows, *map(plan.parse_level, levels.feature)])
 
 
-def _change(
-    admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, dry_run: bool, undoes: str | None = None
-) -> Report:
-    """Set the levels, and record the former ones in the journal. `mode` is "upgrade", "downgrade" or "unsafe"."""
-    features = admin.describe_features().features
-    current = {feature.name: feature.level for feature in features}
-    former = {name: current[name] for name in levels if name in current}
-    answers: Mapping[str, Refused | None] = {}
-    try:
-        recorded = {"former": former, "new": dict(levels), "undoes": undoes}
-        what = UNDO if undoes else action
-        with nullcontext() if dry_run else JOURNAL.keeping(admin.cluster_id(), what, **recorded):
-            answers = admin.update_features(levels, mode, validate_only=dry_run)
-            # If nothing has changed, the refusal removes the entry from the journal.
-            if all(answers.values()):
-                raise next(filter(None, answers.values()))
-    except Refused:
-        if not answers:
-            raise
-    text = render.outcome(action, levels, answers, dry_run=dry_run)
-    data = render.outcome_data(action, levels, former, answers, changed=not dry_run)
-    advice = _needed_release(levels, features) if any(answers.values()) else None
-    return Report(text, data, render.failed(answers), advice=advice)
+def _change(admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, dry_run: bool) -> Report:
+    """Set the levels. `mode` is "upgrade", "downgrade" or "unsafe"."""
+    resources = FeatureLevels(admin, dict.fromkeys(levels, mode))
+    change = Change(resources, resources.read(levels), levels, action)
+    errors = resources.update(levels, validate_only=True) if dry_run else carry_out(change)
+    advice = _needed_release(levels, resources.features) if any(errors.values()) else None
+    return _report(action, change, errors, dry_run=dry_run)._replace(advice=advice)
+
+
+def _report(action: str, change: Change[str, int], errors: Errors[str], *, dry_run: bool) -> Report:
+    answers = {name: errors[name] for name in change.new}
+    text = render.outcome(action, change.new, answers, dry_run=dry_run)
+    data = render.outcome_data(action, change.new, change.former, answers, changed=not dry_run)
+    return Report(text, data, render.failed(answers))
 
 
 def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> str | None:
@@ -184,7 +179,7 @@ def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> s
     return release and f"Apache Kafka {release} or newer is needed on all nodes for this."
 
 
-def _line(change: Change) -> str:
+def _line(change: ChangeEntry) -> str:
     return f"{change.id}  {change.what}: {render.recorded(change.former, change.new or {})}"
 
 
@@ -201,16 +196,18 @@ def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes:
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"steps": []})
-    features = admin.describe_features().features
-    steps = {action: levels for action, levels in plan.reverse_changes(change.former, features).items() if levels}
-    if steps and not dry_run:
-        current = {feature.name: feature.level for feature in features if feature.name in change.former}
-        preview = f"  {render.recorded(current, change.former)}"
-        subject = confirmation.Subject(admin)
-        confirmation.confirm_plan([preview], "Restore these levels?", yes=yes, subject=subject)
-    reports = [
-        _change(admin, action, action, levels, dry_run=dry_run, undoes=change.id) for action, levels in steps.items()
-    ]
+    resources = FeatureLevels(admin, {})
+    reverse = plan_undo(resources, change).change
+    steps = {
+        action: levels for action, levels in plan.reverse_changes(reverse.new, resources.features).items() if levels
+    }
+    resources.modes = {name: action for action, levels in steps.items() for name in levels}
+    levels = {name: reverse.new[name] for name in resources.modes}
+    prompt = Prompt([f"  {render.recorded(reverse.former, reverse.new)}"], "Restore these levels?", yes)
+    errors = (
+        resources.update(levels, validate_only=True) if dry_run else carry_out(reverse._replace(new=levels), prompt)
+    )
+    reports = [_report(action, reverse._replace(new=step), errors, dry_run=dry_run) for action, step in steps.items()]
     text = "".join(report.text for report in reports) or "The levels are already those before that change.\n"
     failures = tuple(line for report in reports for line in report.failures)
     return Report(text, {"steps": [report.data for report in reports]}, failures)

@@ -71,7 +71,7 @@ def undo(
     mode = Mode(dry_run=dry_run, yes=yes, prune=prune, moves=apply_options)
     with options.open_admin(connection) as admin:
         target = applying.target_of(admin, connection)
-        run = _run_to_undo(entry, target.cluster_id)
+        run = change_history.change_to_undo(JOURNAL, entry, target.cluster_id, _line)
         if run is None:
             data = render.plan_data(UNDO, target.cluster_id, Plan({}, ())) | render.result_data(DONE)
             return Report(change_history.NOTHING_CHANGED, data)
@@ -82,14 +82,6 @@ def undo(
         if run.outcome == RUNNING and not (mode.dry_run or report.failures):
             replicas.clear_throttles(admin, moved_topics(run.record))
         return report
-
-
-def _run_to_undo(entry: str | None, cluster_id: str | None) -> Run | None:
-    """The run that `undo` reverts. An undo that has not reached its end is continued."""
-    last = JOURNAL.find(entry, cluster_id)
-    if entry is None and last.what == UNDO and last.outcome != DONE:
-        return JOURNAL.find(last.undoes, cluster_id)
-    return change_history.change_to_undo(JOURNAL, entry, cluster_id, _line)
 
 
 def _still_moving(admin: Admin, run: Run) -> list[str]:

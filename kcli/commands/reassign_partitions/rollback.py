@@ -46,8 +46,7 @@ def _roll_back(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, 
     former = {target.key: target.replicas for target in entry.former}
     if entry.action == "rollback" and (entry_id is None or entry.outcome != "done"):
         if entry.outcome == "done":
-            entries = {other.id: other for other in JOURNAL.entries()[0] if other.cluster_id == cluster_id}
-            earlier = entries.get(change_history.history_state([*entries.values()]).in_effect or "")
+            earlier = change_history.last_in_effect(JOURNAL.newest_first(cluster_id))
             change_history.explain_undone(("reassign", "rollback"), entry, earlier, render.entry)
         plan = ReassignmentPlan(entry.plan, entry.cluster_id, former)
         task = task._replace(undoes=entry.undoes, before=former, title="Resume the rollback")

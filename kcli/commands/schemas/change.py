@@ -2,10 +2,12 @@
 
 import click
 
+from kcli.changes.execution import Change, carry_out
 from kcli.command_line import cluster_names, dry_runs, options
-from kcli.command_line.confirmation import changed_meanwhile, require_confirmation
+from kcli.command_line.confirmation import Prompt
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
+from kcli.commands.schemas.resources import DEFAULT, NO_VERSIONS, Compatibility, Registration, VersionDeletion
 from kcli.errors import Setup, Usage, few_of
 from kcli.records.registry import NOT_FOUND, RegistryRefused
 from kcli.records.registry.client import RegistryClient
@@ -36,8 +38,9 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
         if latest is not None and (messages := registry.incompatibilities(subject, schema)):
             raise _incompatible(registry, subject, file, messages)
         return dry_runs.report([f"register {file.path} as a new version of {subject}"])
+    registration = Registration(registry, schema, normalize=normalize)
     try:
-        schema_id = registry.register(subject, schema, normalize=normalize)
+        carry_out(Change(registration, {subject: False}, {subject: True}))
     except RegistryRefused as refusal:
         if refusal.code == INVALID_SCHEMA:
             raise Setup(f"{file.path}: {refusal.message}") from refusal
@@ -45,6 +48,8 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
             raise
         messages = registry.incompatibilities(subject, schema) or [refusal.message]
         raise _incompatible(registry, subject, file, messages) from refusal
+    schema_id = registration.schema_id
+    assert schema_id is not None
     full_name = qualified(DEFAULT_CONTEXT, subject)
     version = max(
         (number for name, number in registry.subjects_of_id(schema_id, subject) if name == full_name), default=None
@@ -89,11 +94,10 @@ def compatibility(
     if dry_run and (level is not None or reset):
         change = f"set the compatibility of {subject or 'the registry'} from {former} to {level or 'the default'}"
         return dry_runs.report([change])._replace(advice=advice)
-    if level is not None:
-        registry.set_compatibility(current := level, subject)
-    elif reset and subject is not None:
-        registry.reset_compatibility(subject)
-        current = registry.compatibility(subject)
+    if level is not None or reset:
+        key = subject or DEFAULT
+        carry_out(Change[str, str | None](Compatibility(registry), {key: former}, {key: level}))
+        current = level or registry.compatibility(subject)
     text = f"{subject or 'The default'}: {current}, before: {former}\n" if level or reset else f"{current}\n"
     data = {"subject": subject, "compatibility": current} | ({"former": former} if level or reset else {})
     return Report(text, data, advice=advice)
@@ -116,25 +120,19 @@ def delete(
     """Delete a subject or one of its versions. It asks first; a script has to say --yes."""
     with explaining(registry, subject):
         existing = registry.versions(subject, deleted=True)
-    deletion = plan.deletion(
-        subject, arguments.active_versions(registry, subject), existing, version, permanent=permanent
-    )
+    active = arguments.active_versions(registry, subject)
+    deletion = plan.deletion(subject, active, existing, version, permanent=permanent)
     _refuse_if_referenced(registry, subject, deletion, is_whole=version is None)
     if dry_run:
         versions_text = plan.number_ranges(deletion.versions)
         return dry_runs.report([f"delete {versions_text} of {subject}{' permanently' if permanent else ''}"])
+    resources = VersionDeletion(registry, deletion, is_whole=version is None, permanent=permanent, is_shown=not yes)
+    former = {subject: resources.versions(subject, active, existing)}
     registry.approve_change()
     consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
-    require_confirmation(consequences, "Delete it?", yes=yes, where=cluster_names.current())
-    if not yes and registry.versions(subject, deleted=True) != existing:
-        raise changed_meanwhile(f"The versions of {subject} have changed")
-    deleted = set[int]()
-    for is_permanent in [False] * bool(deletion.active) + [True] * permanent:  # registries demand this order
-        if version is None:
-            deleted.update(registry.delete_subject(subject, permanent=is_permanent))
-        else:
-            deleted.add(registry.delete_version(subject, deletion.versions[0], permanent=is_permanent))
-    versions = sorted(deleted.union(deletion.versions))
+    prompt = Prompt(consequences, "Delete it?", yes, is_required=True, where=cluster_names.current())
+    carry_out(Change(resources, former, {subject: NO_VERSIONS}), prompt)
+    versions = sorted(resources.deleted.union(deletion.versions))
     text = f"Deleted {plan.number_ranges(versions)} of {subject}{' permanently' if permanent else ''}.\n"
     return Report(text, {"subject": subject, "versions": versions, "permanent": permanent})
 

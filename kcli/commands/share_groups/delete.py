@@ -1,10 +1,12 @@
 """kcli share-groups --delete, --delete-offsets."""
 
+from kcli.changes.execution import carry_out
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation, dry_runs, unknown
+from kcli.command_line import dry_runs, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import render
-from kcli.commands.share_groups.journal import JOURNAL, current_rows
+from kcli.commands.share_groups.resources import ShareGroupDeletion, StartOffsetDeletion, read_starts
 from kcli.errors import Refused
 from kcli.groups import lookup
 from kcli.groups.options import GroupsRequest
@@ -23,15 +25,8 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
         return dry_runs.report(
             (f"delete the share group {name}" for name in empty), (*reasons, *unknown.error_lines(missing))
         )
-    if empty and request.all_groups:
-        subject = confirmation.Subject(admin, share_groups=empty)
-        confirmation.confirm_plan(
-            [f"  {name}" for name in empty], "Delete these share groups?", yes=request.yes, subject=subject
-        )
-    answers: dict[str, Refused | None] = {}
-    if empty:
-        with JOURNAL.keeping(admin.cluster_id(), "delete", former=current_rows(admin, empty)):
-            answers = dict(admin.delete_share_groups(empty))
+    prompt = Prompt([f"  {name}" for name in empty], "Delete these share groups?", request.yes)
+    answers = carry_out(ShareGroupDeletion(admin).plan("delete", empty), prompt if request.all_groups else None)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}
     deleted = [name for name in empty if name not in failed]
@@ -47,14 +42,12 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
     (name,) = request.group
     topics = sorted(set(request.topic))
     if request.dry_run:
-        read_topics = {row["topic"] for row in current_rows(admin, [name])}
+        read_topics = {topic for topic, _ in read_starts(admin, [name]).get(name, {})}
         return dry_runs.report(f"delete the offsets of {name} in {topic}" for topic in topics if topic in read_topics)
     group_error = None
     answers: dict[str, Refused | None] = {}
     try:
-        former = [row for row in current_rows(admin, [name]) if row["topic"] in topics]
-        with JOURNAL.keeping(admin.cluster_id(), "delete-offsets", former=former):
-            results = admin.delete_share_group_offsets(name, topics)
+        results = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics))
         answers = {topic_name: results[topic_name] for topic_name in topics}
     except Refused as refused:
         if refused.code == ErrorCode.UNSUPPORTED_VERSION:

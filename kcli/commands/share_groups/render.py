@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.changes.journal import Change
+from kcli.changes.journal import ChangeEntry
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, Group, ShareStart
 from kcli.errors import Refused, exception_class, few_of
@@ -155,7 +155,7 @@ def _effect(start: ShareStart | None, offset: int) -> str:
     return f"skips up to {skipped} record(s)" if skipped else "as it is"
 
 
-def change(change: Change) -> str:
+def change(change: ChangeEntry) -> str:
     """A line of the journal. Older entries lack the new offsets."""
     new = {_key(row): row["startOffset"] for row in change.new or ()}
     values = [
@@ -174,7 +174,7 @@ def _offsets(former: object, new: Mapping[tuple[object, ...], object], key: tupl
     return f"{before} -> {new[key]}" if key in new else f"was {before}"
 
 
-def change_data(change: Change) -> dict[str, object]:
+def change_data(change: ChangeEntry) -> dict[str, object]:
     """For --output json."""
     return {
         "id": change.id,
@@ -184,6 +184,7 @@ def change_data(change: Change) -> dict[str, object]:
         "offsets": change.former,
         "newOffsets": change.new or [],
         "undoes": change.undoes,
+        "outcome": change.outcome,
     }
 
 

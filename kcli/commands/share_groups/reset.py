@@ -6,15 +6,19 @@ journal, from which `kcli share-groups undo` restores them.
 
 from collections.abc import Mapping, Sequence
 
+from kcli.changes.execution import Change, carry_out, raise_first_error
+from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset, ShareStart
+from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
 from kcli.command_line import confirmation, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.command_line.printing import print_safely
 from kcli.commands.share_groups import describe, render
-from kcli.commands.share_groups.journal import JOURNAL, rows_of
+from kcli.commands.share_groups.resources import StartOffsets
 from kcli.errors import Failure, Refused, Setup, few_of
 from kcli.groups import lookup, reset_scope
+from kcli.groups.changes import GroupPartition, by_group, flattened
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
@@ -38,6 +42,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     reset_scope.require_partitions(admin, partitions)
     if request.scenario.to_current:
         _require_start_offsets(name, [key for key in partitions if key in current and current[key] is None])
+    ids = topic_ids(admin, {topic for topic, _ in partitions}) if request.execute else None
     committed = committed_starts(current)
     new_offsets = scenario.offsets(admin, {name: partitions}, {name: committed}, failed)[name]
     notes = resets.no_record_warnings(key for key in scenario.without_record if key in new_offsets)
@@ -47,9 +52,16 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     preview = render.outlook(name, new_offsets, current)
     answers: Mapping[TopicPartition, Refused | None] = {}
     if request.execute and new_offsets:
-        subject = confirmation.Subject(admin, {topic for topic, _ in new_offsets}, share_groups=[name])
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=request.yes, subject=subject)
-        answers = set_start_offsets(admin, "reset-offsets", name, new_offsets, current)
+        former = {(name, key): start.offset if (start := current.get(key)) else None for key in new_offsets}
+        new = flattened({name: new_offsets})
+        change = Change[GroupPartition, int | None](
+            StartOffsets(admin), former, new, "reset-offsets", ids, is_derived=request.scenario.is_relative
+        )
+        answers = by_group(carry_out(change, Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)))[
+            name
+        ]
+        if all(answers.values()):
+            raise_first_error(answers)
     elif confirmation.is_interactive():
         confirmation.show_plan(preview)
     changed = {key: offset for key, offset in sorted(new_offsets.items()) if answers.get(key) is None}
@@ -90,22 +102,3 @@ def require_inactive(admin: Admin, name: str) -> bool:
     if answer.state not in (EMPTY, DEAD):
         raise Setup(f"Share group '{name}' is not empty.", "Stop its consumers first.")
     return True
-
-
-def set_start_offsets(
-    admin: Admin,
-    what: str,
-    name: str,
-    offsets: Mapping[TopicPartition, int],
-    current: Mapping[TopicPartition, ShareStart | None],
-    undoes: str | None = None,
-) -> Mapping[TopicPartition, Refused | None]:
-    """Change start offsets, after the current ones were written to the journal. Raises Refused: nothing was changed."""
-    former = rows_of(name, {key: current.get(key) for key in offsets})
-    new = rows_of(name, {key: ShareStart(offset, -1, None) for key, offset in offsets.items()})
-    with JOURNAL.keeping(admin.cluster_id(), what, former=former, new=new, undoes=undoes):
-        answers = admin.alter_share_group_offsets(name, offsets)
-        refusals = [refused for refused in answers.values() if refused]
-        if len(refusals) == len(offsets):
-            raise refusals[0]
-    return answers

@@ -1,13 +1,15 @@
 """kcli share-groups history, undo: list and undo changes."""
 
 from kcli.changes import change_history
-from kcli.changes.journal import UNDO
+from kcli.changes.execution import carry_out
+from kcli.changes.undo import plan_undo
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
-from kcli.command_line import confirmation, dry_runs, options
+from kcli.command_line import dry_runs, options
+from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import describe, render, reset
-from kcli.commands.share_groups.journal import JOURNAL
-from kcli.errors import Failure, Refused
+from kcli.commands.share_groups.resources import JOURNAL, StartOffsets
+from kcli.errors import Failure
+from kcli.groups.changes import by_group
 from kcli.groups.connected import own_connection
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets
@@ -30,27 +32,24 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), render.change)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"action": "undo", "id": None, "offsets": []})
-    former: dict[str, dict[TopicPartition, int]] = {}
-    for row in change.former:
-        # A partition that had not been read has no offset to restore.
-        if row["startOffset"] is not None:
-            former.setdefault(row["group"], {})[row["topic"], row["partition"]] = row["startOffset"]
-    if not former:
+    resources = StartOffsets(admin)
+    groups = by_group(resources.from_entry(change)[0])
+    if not groups:
         raise Failure(f"The groups had read nothing before the change {change.id}")
-    existing = {name for name in former if reset.require_inactive(admin, name)}
-    current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
+    existing = {name for name in groups if reset.require_inactive(admin, name)}
+    reverse, skipped = plan_undo(resources, change)
+    former = by_group({key: offset for key, offset in reverse.new.items() if offset is not None})
+    failures = resets.failures(by_group(skipped))
     if dry_run:
-        return dry_runs.report(
+        changes = [
             f"set the start offset of {name} in {topic}-{partition} to {offset}"
             for name, offsets in former.items()
             for (topic, partition), offset in sorted(offsets.items())
-        )
+        ]
+        return dry_runs.report(changes, failures)
+    current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
     preview = [line for name, offsets in former.items() for line in render.outlook(name, offsets, current[name])]
-    subject = confirmation.Subject(
-        admin, {topic for keys in former.values() for topic, _ in keys}, share_groups=former.keys()
-    )
-    confirmation.confirm_plan(preview, "Restore these offsets?", yes=yes, subject=subject)
-    answers = {name: _restore(admin, name, offsets, current[name], change.id) for name, offsets in former.items()}
+    answers = by_group(carry_out(reverse, Prompt([*failures, *preview], "Restore these offsets?", yes)))
     restored = {
         name: {key: offset for key, offset in offsets.items() if answers[name].get(key) is None}
         for name, offsets in former.items()
@@ -59,16 +58,11 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     plans = {
         name: plan.offset_resets(offsets, reset.committed_starts(current[name])) for name, offsets in restored.items()
     }
-    return Report(resets.table(plans), {"action": "undo", "id": change.id, "offsets": data}, resets.failures(answers))
-
-
-def _restore(
-    admin: Admin, name: str, offsets: dict[TopicPartition, int], current: describe.Starts, undoes: str
-) -> dict[TopicPartition, Refused | None]:
-    try:
-        return dict(reset.set_start_offsets(admin, UNDO, name, offsets, current, undoes))
-    except Refused as refused:
-        return dict.fromkeys(offsets, refused)
+    return Report(
+        resets.table(plans),
+        {"action": "undo", "id": change.id, "offsets": data},
+        (*failures, *resets.failures(answers)),
+    )
 
 
 SUBCOMMANDS = {"undo": undo, "history": history}

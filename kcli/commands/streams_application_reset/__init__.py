@@ -11,7 +11,9 @@ from typing import NamedTuple
 
 import click
 
+from kcli.changes.execution import carry_out, raise_first_error
 from kcli.client.admin import Admin
+from kcli.client.model import Topic
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
 from kcli.client.model.offsets import LATEST
 from kcli.command_line import argparse4j, options, unknown
@@ -21,11 +23,14 @@ from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
 from kcli.errors import Failure, Refused, Usage, few_of
 from kcli.groups import lookup
+from kcli.groups.changes import CommittedOffsets
+from kcli.groups.commit_offsets import OffsetChange
 from kcli.groups.plan import groups as plan_groups
 from kcli.groups.plan.resets import ScenarioOptions
 from kcli.report import Report
 from kcli.text.java import partition_order, set_order
 from kcli.text.spelling import did_you_mean
+from kcli.topics.changes import delete_topics, existing_topics
 from kcli_protocol.errors import ErrorCode
 
 EXAMPLES = """
@@ -112,6 +117,7 @@ def command(admin: Admin, request: ResetRequest) -> Report:
         topics = set_order({topic.name for topic in admin.list_topics()})
         user_topics = (*plan.split(request.input_topics), *plan.split(request.intermediate_topics))
         internal = plan.internal_topics(application_id, topics, user_topics)
+        existing = existing_topics(admin, internal)
         requested = plan.split(request.internal_topics)
         others, uncertain = _other_owners(admin, application_id, internal, group_exists=group is not None)
         if uncertain and not (force or dry_run or requested):
@@ -129,7 +135,7 @@ def command(admin: Admin, request: ResetRequest) -> Report:
         kind = "specified" if requested else "inferred"
         options.print_notice(f"Deleting {kind} internal topics {_java_list(to_delete)}")
         if to_delete and not dry_run:
-            _delete(admin, to_delete)
+            _delete(admin, to_delete, existing)
     data = {
         "changed": not dry_run,
         "offsets": [
@@ -236,9 +242,8 @@ def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str
     topics = [name for name in (*inputs, *intermediate) if name in existing]
     if not topics:
         return {}, missing
-    partitions = partition_order(
-        [(topic.name, partition.id) for topic in admin.describe_topics(topics) for partition in topic.partitions]
-    )
+    described = admin.describe_topics(topics)
+    partitions = partition_order([(topic.name, partition.id) for topic in described for partition in topic.partitions])
     offsets: Offsets = {}
     if input_partitions := [key for key in partitions if key[0] in inputs]:
         options.print_notice(f"Following input topics offsets will be reset to (for consumer group {group})")
@@ -250,7 +255,10 @@ def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str
         options.print_notice("\n".join([heading, *_lines(name for name, _ in others)]))
         offsets |= new_offsets.list_offsets(admin, others, LATEST)
     if not request.dry_run:
-        _commit(admin, group, offsets)
+        resources = CommittedOffsets(admin)
+        new = {(group, key): CommittedOffset(offset) for key, offset in offsets.items()}
+        ids = {topic.name: topic.id for topic in described}
+        raise_first_error(carry_out(OffsetChange(resources, resources.read_if_allowed(new), new, topic_ids=ids)))
     options.print_notice("Done.")
     return offsets, missing
 
@@ -266,19 +274,11 @@ def _print_topics(inputs: Collection[str], intermediate: Collection[str]) -> Non
         options.print_notice("No input or intermediate topics specified. Skipping seek.")
 
 
-def _commit(admin: Admin, group: str, offsets: Offsets) -> None:
-    """Commit the offsets, and raise the first refusal."""
-    committed = {key: CommittedOffset(offset) for key, offset in offsets.items()}
-    for refused in admin.alter_group_offsets(group, committed).values():
-        if refused:
-            raise refused
-
-
 def _lines(names: Iterable[str]) -> list[str]:
     return [f"Topic: {name}" for name in names]
 
 
-def _delete(admin: Admin, names: Sequence[str]) -> None:
-    failed = [f"{name}: {refused.message}" for name, refused in admin.delete_topics(names).items() if refused]
+def _delete(admin: Admin, names: Sequence[str], existing: Sequence[Topic]) -> None:
+    failed = [f"{name}: {refused.message}" for name, refused in delete_topics(admin, names, existing).items()]
     if failed:
         raise Failure(f"Encountered an error deleting one or more topics: {'; '.join(failed)}")

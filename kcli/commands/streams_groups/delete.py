@@ -2,15 +2,19 @@
 
 from collections.abc import Mapping, Sequence
 
+from kcli.changes.execution import carry_out
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import confirmation, dry_runs, unknown
+from kcli.command_line import dry_runs, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import describe, plan, render
 from kcli.errors import Refused
 from kcli.groups import delete_committed, lookup
-from kcli.groups.journal import JOURNAL, record_change
+from kcli.groups.changes import GroupDeletion
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
+from kcli.topics import usage
+from kcli.topics.changes import delete_topics, existing_topics
 from kcli.topics.render.offsets import java_exception
 
 
@@ -25,17 +29,16 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
         changes = [f"delete the streams group {name}" for name in empty]
         changes += [f"delete the topic {topic}" for topics in internal.values() for topic in topics]
         return dry_runs.report(changes, (*notes.splitlines(), *reasons, *unknown.error_lines(missing)))
-    if empty and (request.all_groups or internal):
-        topic_lines = [f"  topic {topic}" for topics in internal.values() for topic in topics]
-        subject = confirmation.Subject(admin, {topic for topics in internal.values() for topic in topics}, empty)
-        confirmation.confirm_plan(
-            [*(f"  {name}" for name in empty), *topic_lines], "Delete these?", yes=request.yes, subject=subject
-        )
-    answers = _delete_groups(admin, empty)
+    topic_names = [topic for topics in internal.values() for topic in topics]
+    existing = existing_topics(admin, topic_names)
+    lines = [*(f"  {name}" for name in empty), *(f"  topic {topic}" for topic in topic_names)]
+    prompt = Prompt([*lines, *usage.deletion_lines(admin, existing)], "Delete these?", request.yes)
+    deletion = GroupDeletion(admin, admin.delete_streams_groups).plan(empty)
+    answers = carry_out(deletion, prompt if request.all_groups or internal else None)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}
     deleted = [name for name in empty if name not in failed]
-    refused_topics = {name: delete_topics(admin, internal[name]) for name in deleted if name in internal}
+    refused_topics = {name: delete_topics(admin, internal[name], existing) for name in deleted if name in internal}
     text = notes + render.deleted(deleted, failed, refused_topics)
     data = {
         "action": "delete",
@@ -60,29 +63,12 @@ def failed_topics(refusals: Mapping[str, Mapping[str, Refused]]) -> list[dict[st
     ]
 
 
-def _delete_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, Refused | None]:
-    if not names:
-        return {}
-    committed = admin.list_group_offsets(names)
-    former = {name: offsets for name, offsets in committed.items() if offsets and not isinstance(offsets, Refused)}
-    entry = record_change(admin, "delete", former) if former else None
-    answers = admin.delete_streams_groups(names)
-    if all(answers[name] for name in former):
-        JOURNAL.forget(entry)
-    return answers
-
-
 def _internal_topics(admin: Admin, names: Sequence[str]) -> tuple[dict[str, tuple[str, ...]], str]:
     """The internal topics of groups, and Kafka's notes about those whose names are not those of internal topics."""
     groups = describe.describe_groups(admin, names, {}) if names else {}
     topics = {name: plan.own_topics(name, group.internal) for name, group in groups.items()}
     notes = [render.not_inferred(name, topic) for name, (_, others) in topics.items() for topic in others]
     return {name: own for name, (own, _) in topics.items() if own}, "".join(notes)
-
-
-def delete_topics(admin: Admin, topics: Sequence[str]) -> dict[str, Refused]:
-    """Delete topics; return those that were refused."""
-    return {name: refused for name, refused in admin.delete_topics(topics).items() if refused}
 
 
 def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:

@@ -7,23 +7,27 @@ deleted.
 
 from collections.abc import Mapping, Sequence
 
+from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
 from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import confirmation, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import plan as streams_plan
 from kcli.commands.streams_groups import render as streams_groups
-from kcli.commands.streams_groups.delete import delete_topics, failed_topics
+from kcli.commands.streams_groups.delete import failed_topics
 from kcli.errors import Failure, Refused
 from kcli.groups import lookup, reset_scope
-from kcli.groups.commit_offsets import commit_resets
+from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
 from kcli.groups.reset_scenario import ResetScenario
 from kcli.report import Report
+from kcli.topics import usage
+from kcli.topics.changes import delete_topics, existing_topics
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
@@ -52,12 +56,13 @@ def reset_offsets(
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
         partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
         reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
+    ids = topic_ids(admin, {topic for keys in partitions.values() for topic, _ in keys}) if request.execute else None
     new_offsets = scenario.offsets(admin, partitions, committed, failed)
     notes += [
         render.no_record_warnings(key for key in scenario.without_record if key in new_offsets[name])
         for name in new_offsets
     ]
-    plans = {
+    plans: Resets = {
         name: plan.offset_resets(new_offsets[name], committed[name]) if name in new_offsets else () for name in names
     }
     unknown_lines, failures = unknown.error_lines(failed), tuple[str, ...]()
@@ -65,13 +70,14 @@ def reset_offsets(
     preview += [f"deletes the topic {topic}" for topics in internal.values() for topic in topics]
     refused_topics: dict[str, dict[str, Refused]] = {}
     if request.execute and (any(plans.values()) or internal):
-        topics = {row.topic for rows in plans.values() for row in rows}
-        subject = confirmation.Subject(admin, topics.union(*internal.values()), committed.keys())
-        confirmation.confirm_plan([*unknown_lines, *preview], "Reset these offsets?", yes=request.yes, subject=subject)
-        if any(plans.values()):
-            plans, failures = commit_resets(admin, plans, committed, "reset-offsets")
+        existing = existing_topics(admin, [topic for topics in internal.values() for topic in topics])
+        change = plan_commit(admin, plans, committed, ids, is_relative=request.scenario.is_relative)
+        lines = [*unknown_lines, *usage.deletion_lines(admin, existing), *preview]
+        # There may be only topics to delete.
+        confirmation.confirm(Prompt(lines, "Reset these offsets?", request.yes))
+        plans, failures = commit_resets(change, plans, None)
         if not failures:
-            refused_topics = {name: delete_topics(admin, topics) for name, topics in internal.items()}
+            refused_topics = {name: delete_topics(admin, topics, existing) for name, topics in internal.items()}
         notes += [_refused_topics(name, refusals) for name, refusals in refused_topics.items() if refusals]
     elif any(plans.values()) and confirmation.is_interactive():
         confirmation.show_plan(preview)

@@ -17,15 +17,14 @@ from kcli.client.model import (
     TopicDescription,
     TopicPartition,
 )
-from kcli.command_line import options, prompts
+from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
-from kcli.errors import Failure, Refused, Setup, Unreachable, Usage
+from kcli.errors import Failure, Refused, Unreachable, Usage
 from kcli.report import Report
 from kcli.text import spelling
 from kcli.text.java import hash_order, set_order
-from kcli.topics.plan import internal_topics
 from kcli.topics.plan import selection as plan
 from kcli.topics.render import topics as render
 from kcli_protocol.errors import ErrorCode
@@ -286,16 +285,17 @@ def create(admin: Admin, request: TopicsRequest) -> Report:
     if partitions is not None and partitions < 1:
         raise Failure("The partitions must be greater than 0")
     new_topic = NewTopic(topic, partitions, replication_factor, assignment, configs)
-    (created,) = admin.create_topics([new_topic], validate_only=request.dry_run)
+    if request.dry_run:
+        (created,) = admin.create_topics([new_topic], validate_only=True)
+    else:
+        # Only changes need this module, so listing starts without it.
+        from kcli.commands.topics import change
+
+        created = change.create(admin, new_topic)
     if isinstance(created, Refused):
         if request.if_not_exists and created.code == ErrorCode.TOPIC_ALREADY_EXISTS:
             return Report("", {"created": [], "dryRun": request.dry_run})
         raise created
-    if not request.dry_run:
-        # Only changes need the journal, so listing starts without it.
-        from kcli.commands.topics import journal
-
-        journal.record_creation(admin, created, configs)
     return Report(
         render.created(created, configs, dry_run=request.dry_run),
         {"created": [render.created_data(created)], "dryRun": request.dry_run},
@@ -303,25 +303,19 @@ def create(admin: Admin, request: TopicsRequest) -> Report:
 
 
 def alter(admin: Admin, request: TopicsRequest) -> Report:
+    from kcli.commands.topics import change
+
     partitions = request.partitions
     assert partitions is not None
     replicas = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
     topics, by_expression = _topics_to_change(admin, request)
-    _confirm_internal(admin, "Give more partitions to", topics, yes=request.yes, dry_run=request.dry_run)
-    if by_expression and not (request.yes or request.dry_run):
-        _confirm_matches(admin, topics, "Give more partitions to", "changed")
     for topic in topics:
         if ignored := plan.ignored_assignments(topic, replicas):
             print_safely(render.ignored_assignments_note(topic.name, ignored), err=True)
-    counts = {topic.name: partitions for topic in topics}
     # The option describes all partitions; the brokers want those of the added ones only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
-    answers = admin.create_partitions(counts, assignments, validate_only=request.dry_run) if counts else {}
-    if not request.dry_run and (changed := [topic for topic in topics if not answers[topic.name]]):
-        from kcli.commands.topics import journal
-
-        journal.record_growth(admin, changed, partitions)
-    _raise_first_refusal(answers)
+    chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
+    _raise_first_refusal(change.grow(admin, chosen, partitions, assignments))
     grown = [(topic.name, len(topic.partitions), partitions) for topic in topics]
     return Report(
         render.grown_topics(grown) if request.dry_run else "",
@@ -330,15 +324,12 @@ def alter(admin: Admin, request: TopicsRequest) -> Report:
 
 
 def delete(admin: Admin, request: TopicsRequest) -> Report:
+    from kcli.commands.topics import change
+
     topics, by_expression = _topics_to_change(admin, request)
     names = [deleted.name for deleted in topics]
-    _confirm_internal(admin, "Delete", topics, yes=request.yes, dry_run=request.dry_run)
-    if topics and not request.dry_run:
-        from kcli.commands.topics import journal
-
-        if by_expression and not request.yes:
-            _confirm_matches(admin, topics, "Delete", "deleted")
-        _raise_first_refusal(journal.delete_topics(admin, topics))
+    chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
+    _raise_first_refusal(change.delete(admin, chosen))
     return Report(render.deleted(topics) if request.dry_run else "", {"deleted": names, "dryRun": request.dry_run})
 
 
@@ -375,21 +366,6 @@ def _unknown_topic(admin: Admin, topic: str) -> Failure:
         return Failure(f"Topic '{topic}' does not exist", views.similar_topics(topic, names))
     suggestion = spelling.did_you_mean(topic, names) if plan.listed_names(topic) else None
     return Failure(f"Topic '{topic}' does not exist as expected", suggestion)
-
-
-def _confirm_internal(admin: Admin, action: str, topics: Sequence[Topic], *, yes: bool, dry_run: bool) -> None:
-    """Ask before a change of internal topics, if there are some among these. A dry run only warns."""
-    names = [topic.name for topic in topics if internal_topics.is_internal(topic.name, flagged=topic.internal)]
-    losses = [*map(internal_topics.warning, names)]
-    if losses and dry_run:
-        print_safely("\n".join(losses), err=True)
-    elif losses:
-        # Only changes ask, so listing starts without this.
-        from kcli.command_line import confirmation
-
-        question = f"{action} {'it' if len(losses) == 1 else 'them'}?"
-        subject = confirmation.Subject(admin, [topic.name for topic in topics])
-        confirmation.require_confirmation(losses, question, yes=yes, subject=subject)
 
 
 def _topics_to_describe(admin: Admin, request: TopicsRequest) -> tuple[Topic, ...]:
@@ -456,17 +432,6 @@ def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:
         if others:
             refusals[first].advice = f"These topics failed, too: {render.few_names(others)}."
         raise refusals[first]
-
-
-def _confirm_matches(admin: Admin, topics: Sequence[Topic], action: str, done: str) -> None:
-    """Ask a user at a terminal, who may not know what an expression matches. A script is not asked."""
-    if not topics or not prompts.can_prompt():
-        return
-    from kcli.command_line import confirmation
-
-    names = [topic.name for topic in topics]
-    if not confirmation.ask(render.question(action, names), subject=confirmation.Subject(admin, names)):
-        raise Setup(f"Nothing was {done}.")
 
 
 def _as_configs(given: Given) -> tuple[str, ...]:

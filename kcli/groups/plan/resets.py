@@ -32,6 +32,11 @@ class ScenarioOptions(NamedTuple):
     shift_by: int | None = None
     by_duration: str | None = None
 
+    @property
+    def is_relative(self) -> bool:
+        """Whether the new offsets depend on the committed ones."""
+        return self.to_current or self.shift_by is not None
+
     def resolve_latest(self) -> Self:
         """The same options, with --to-latest in the place of `--to-datetime latest`."""
         is_latest = (self.to_datetime or "").strip().lower() == "latest"

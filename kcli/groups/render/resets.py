@@ -2,8 +2,9 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.changes.journal import ChangeEntry, Document
 from kcli.client.model import TopicPartition
-from kcli.client.model.groups import CommittedOffset, OffsetChange, OffsetReset
+from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.command_line import unknown
 from kcli.errors import Refused, few_of
 
@@ -104,30 +105,29 @@ def planned_offsets(current: Offsets, restored: Offsets) -> list[str]:
     ]
 
 
-def journal(changes: Sequence[OffsetChange]) -> str:
-    """The journal, with a line for each entry."""
-    return "".join(f"{journal_entry(change)}\n" for change in changes) or "The journal has no changes of offsets.\n"
-
-
-def journal_entry(change: OffsetChange) -> str:
-    count = sum(map(len, change.former.values()))
-    groups = ", ".join(change.former)
-    head = f"{change.id}  {change.what} of {groups} ({count} partition(s)), cluster {change.cluster_id}"
+def journal_entry(change: ChangeEntry) -> str:
+    groups = ", ".join(parse_offset_rows(change.former))
+    head = f"{change.id}  {change.what} of {groups} ({len(change.former)} partition(s)), cluster {change.cluster_id}"
     return f"{head}: {_recorded_offsets(change)}"
 
 
-def entry_summary(change: OffsetChange) -> str:
-    return f"{change.what} of {', '.join(change.former)}: {_recorded_offsets(change)}"
+def entry_summary(change: ChangeEntry) -> str:
+    return f"{change.what} of {', '.join(parse_offset_rows(change.former))}: {_recorded_offsets(change)}"
 
 
-def _recorded_offsets(change: OffsetChange) -> str:
-    return few_of([_recorded(change, group, key) for group, keys in change.former.items() for key in sorted(keys)])
+def _recorded_offsets(change: ChangeEntry) -> str:
+    former, new = parse_offset_rows(change.former), parse_offset_rows(change.new or ())
+    return few_of(
+        [_recorded(key, rows[key], new.get(group, {})) for group, rows in former.items() for key in sorted(rows)]
+    )
 
 
-def _recorded(change: OffsetChange, group: str, key: TopicPartition) -> str:
+def _recorded(
+    key: TopicPartition, former: CommittedOffset | None, new: Mapping[TopicPartition, CommittedOffset | None]
+) -> str:
     """The change of a partition's offset, as far as the journal has it."""
-    former, new = _offset(change.former[group][key]), change.new.get(group, {})
-    return f"{key[0]}-{key[1]} {f'{former} -> {_offset(new[key])}' if key in new else f'was {former}'}"
+    change = f"{_offset(former)} -> {_offset(new[key])}" if key in new else f"was {_offset(former)}"
+    return f"{key[0]}-{key[1]} {change}"
 
 
 def plan_data(plans: Plans) -> list[dict[str, object]]:
@@ -147,16 +147,17 @@ def plan_data(plans: Plans) -> list[dict[str, object]]:
     ]
 
 
-def change_data(change: OffsetChange) -> dict[str, object]:
+def change_data(change: ChangeEntry) -> dict[str, object]:
     """For --output json."""
     return {
         "id": change.id,
         "clusterId": change.cluster_id,
         "when": change.when,
         "what": change.what,
-        "offsets": offset_rows(change.former),
-        "newOffsets": offset_rows(change.new),
+        "offsets": change.former,
+        "newOffsets": change.new or [],
         "undoes": change.undoes,
+        "outcome": change.outcome,
     }
 
 
@@ -174,6 +175,16 @@ def offset_rows(offsets: Offsets) -> list[dict[str, object]]:
         for group, rows in offsets.items()
         for (topic, index), committed in sorted(rows.items())
     ]
+
+
+def parse_offset_rows(rows: Iterable[Document]) -> Offsets:
+    offsets: dict[str, dict[TopicPartition, CommittedOffset | None]] = {}
+    for row in rows:
+        committed = (
+            None if row["offset"] is None else CommittedOffset(row["offset"], row["leaderEpoch"], row["metadata"])
+        )
+        offsets.setdefault(row["group"], {})[row["topic"], row["partition"]] = committed
+    return offsets
 
 
 def failures(answers: Mapping[str, Mapping[TopicPartition, Refused | None]]) -> tuple[str, ...]:

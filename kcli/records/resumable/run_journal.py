@@ -53,7 +53,7 @@ class RunJournal:
     def save(self, document: Document) -> None:
         """Returns when it is on the disk. Raises Failure."""
         with self._writing():
-            atomic_writes.replace_file(self.path, json.dumps({"subject": self._subject, **document}))
+            atomic_writes.replace_file(self.path, json.dumps({"subject": self._subject, **document}), secret=True)
             folder = os.open(os.path.dirname(self.path), os.O_RDONLY)
             try:
                 os.fsync(folder)  # else a power cut could bring back the former file

@@ -167,10 +167,30 @@ def internal_topics_note(names: Sequence[str]) -> str:
     return f"{_names_with_verb(names)} not changed: internal topics have to be named."
 
 
+def listed_names(names: Sequence[str]) -> list[str]:
+    """The topics above a prompt."""
+    return [f"  {line}" for line in few_lines(names, MAX_LISTED)]
+
+
 def question(action: str, names: Sequence[str]) -> str:
     """Ask whether to change topics, with an `action` such as "Delete"."""
     topics = f"these {len(names)} topics" if len(names) > MAX_LISTED else "these topics" if names[1:] else "this topic"
-    return "\n".join([*(f"  {line}" for line in few_lines(names, MAX_LISTED)), f"{action} {topics}?"])
+    return f"{action} {topics}?"
+
+
+def lost_records(names: Sequence[str], counts: Mapping[str, int]) -> list[str]:
+    """What the deletion of topics loses. `counts` lacks those whose records could not be counted."""
+    total = sum(counts.get(name, 0) for name in names)
+    lines = [f"This permanently deletes {count_of(total, 'record')}."] if total else []
+    uncounted = [name for name in names if name not in counts]
+    return lines + [f"The number of records in {few_names(uncounted)} is unknown."] * bool(uncounted)
+
+
+def moved_keys_warning(names: Sequence[str]) -> str:
+    return (
+        f"Warning: the records in {few_names(names)} have keys. With more partitions, most keys go to another one, "
+        "so consumers may get the records of a key out of order. Partitions cannot be removed."
+    )
 
 
 def few_names(names: Sequence[str]) -> str:

@@ -2,42 +2,48 @@
 
 import pytest
 
-from kcli.changes.change_history import history_state
-from kcli.changes.journal import Change
+from kcli.changes.change_history import UndoneEntries, last_in_effect, last_is_undone
+from kcli.changes.journal import ChangeEntry
 
 
-def journal(text: str) -> list[Change]:
-    """`a b -b`: the changes a and b, and an undo of b. `-`: an undo of an older version, which does not say of what."""
-    words = text.split()
-    return [
-        Change(
-            f"undo-{at}" if word[0] == "-" else word,
-            "c",
-            "",
-            "undo" if word[0] == "-" else "alter",
-            {},
-            None,
-            word[1:] or None,
-        )
-        for at, word in enumerate(words)
-    ]
+def newest_first(text: str) -> list[ChangeEntry]:
+    """`a b -b`: the changes a and b, and an undo of b. `-b?`: its outcome is unknown.
+
+    `-` is an undo of an early release, which does not say of what.
+    """
+    entries = []
+    for position, word in enumerate(text.split()):
+        if word.startswith("-"):
+            outcome = "unknown" if word.endswith("?") else "done"
+            target = word[1:].removesuffix("?") or None
+            entries.append(ChangeEntry(f"undo-{position}", "c", "", "undo", {}, undoes=target, outcome=outcome))
+        else:
+            entries.append(ChangeEntry(word, "c", "", "alter", {}))
+    return entries[::-1]
 
 
 @pytest.mark.parametrize(
-    ("entries", "is_undone", "earlier"),
+    ("entries", "is_undone", "in_effect"),
     [
         ("", False, None),
         ("a b", False, "b"),
         ("a b -b", True, "a"),
         ("a b -b -a", True, None),
         ("a b -a", True, "b"),
-        ("a b -b -undo-2", False, "undo-3"),  # b holds again
+        ("a b -b -undo-2", False, "b"),
         ("a b -b -undo-2 -undo-3", True, "a"),
         ("a b -", True, "a"),
-        ("a b - -", False, "undo-3"),
+        ("a b - -", False, "b"),
         ("a b -b c", False, "c"),
+        ("a b -b?", False, "b"),
+        ("a b -b? -b", True, "a"),
     ],
 )
-def test_an_undo_is_not_listed_as_a_change(entries: str, is_undone: bool, earlier: str | None) -> None:
-    state = history_state(journal(entries))
-    assert (state.last_is_undone, state.in_effect) == (is_undone, earlier)
+def test_an_undo_is_not_listed_as_a_change(entries: str, is_undone: bool, in_effect: str | None) -> None:
+    change = last_in_effect(newest_first(entries))
+    assert (last_is_undone(newest_first(entries)), change and change.id) == (is_undone, in_effect)
+
+
+def test_only_an_undo_that_is_done_marks_its_change() -> None:
+    undone = UndoneEntries()
+    assert [entry.id for entry in newest_first("a b -a -b?") if undone.is_undone(entry)] == ["a"]

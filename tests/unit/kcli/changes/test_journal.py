@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kcli.changes import journal
-from kcli.errors import Failure, Refused
+from kcli.errors import Failure
 
 FEATURES = journal.journal_of_changes("features")
 
@@ -19,19 +19,6 @@ FEATURES = journal.journal_of_changes("features")
 @pytest.fixture(autouse=True)
 def _folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-
-
-def test_a_refused_change_is_not_in_the_journal() -> None:
-    seen = []
-
-    def refused() -> None:
-        with FEATURES.keeping("c", "upgrade", former={"group.version": 0}):
-            seen.extend(FEATURES.ids())
-            raise Refused(41)
-
-    with pytest.raises(Refused):
-        refused()
-    assert (len(seen), FEATURES.ids()) == (1, ())  # it was written before the cluster was asked
 
 
 def test_entries_of_one_second_keep_their_order() -> None:

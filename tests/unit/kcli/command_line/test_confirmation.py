@@ -103,7 +103,7 @@ def test_a_group_that_has_read_on_while_the_question_waited_is_left_alone(line, 
     later = {("t", 0): CommittedOffset(8)}
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: world.committed["app"].update(later)))
     _, err, code = run(line.split(), world, tmp_path)
-    assert "The offsets of group 'app' have changed while the question waited" in err
+    assert re.search("Somebody else has changed the offsets? of group app .*while the question waited", err)
     assert (code, world.committed["app"]) == (1, later)
 
 

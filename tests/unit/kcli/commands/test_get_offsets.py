@@ -27,7 +27,7 @@ def world(tmp_path: Path) -> World:
     [
         ("get-offsets --time 1001", ["describe_topics", "list_offsets"]),
         ("get-offsets", ["describe_topics", "list_offsets"]),
-        ("delete-records --offset-json-file records.json", ["delete_records"]),
+        ("delete-records --offset-json-file records.json", ["describe_topics", "describe_topics", "delete_records"]),
         (
             "delete-records --offset-json-file records.json --dry-run",
             ["list_offsets", "list_offsets", "describe_configs"],

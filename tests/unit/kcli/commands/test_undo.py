@@ -90,5 +90,6 @@ def test_entries_of_version_0_2_can_be_undone(tool: str, world: World, tmp_path:
     (folder / "20260102-030405.json").write_text(json.dumps({**ENTRY, **OLD[tool]}))
     before = state(world)
     assert run([tool, "history"], world, tmp_path)[2] == 0
-    assert run([tool, "undo"], world, tmp_path)[1:] == ("", 0)
+    unchecked = "Without topic ids, kcli cannot check whether topic t was replaced after 20260102-030405.\n"
+    assert run([tool, "undo"], world, tmp_path)[1:] == ("" if tool in ("acls", "features") else unchecked, 0)
     assert state(world) != before

@@ -10,7 +10,7 @@ from kcli.client import admin as admin_client
 from kcli.client.admin import admin_interface, kafka_admin
 from kcli.client.connection import Connection
 
-KEPT = {"within", "fail_over_quota"}  # what the connection itself does
+KEPT = {"within", "pause", "fail_over_quota"}  # what the connection itself does
 CALLS = [name for name, value in vars(admin_interface.Admin).items() if inspect.isfunction(value) and name[0] != "_"]
 
 

@@ -57,7 +57,17 @@ def test_json_matches_its_schema(lines: list[str], world: World, tmp_path: Path)
         ("--list", ["list_groups"]),
         ("--describe --group app", ["describe_groups", "list_group_offsets", "list_offsets"]),
         ("--describe --all-groups --members", ["list_groups", "describe_groups"]),
-        ("--delete --group app", ["list_group_offsets", "describe_cluster", "delete_groups"]),
+        (
+            "--delete --group app",
+            [
+                "list_group_offsets",
+                "describe_topics",
+                "list_group_offsets",
+                "describe_cluster",
+                "delete_groups",
+                "list_group_offsets",
+            ],
+        ),
         ("--validate-regex x", []),
         (f"{RESET} --to-latest", []),
         ("--reset-offsets --group app --from-file absent.csv --execute", []),
@@ -116,12 +126,9 @@ def test_undo_restores_the_offsets_of_a_deleted_group(world: World, tmp_path: Pa
 
 
 def test_failed_changes_are_not_recorded(world: World, tmp_path: Path) -> None:
-    world.refusals["alter_group_offsets"] = 16
+    world.refusals["alter_group_offsets"] = 30
     _, err, code = run_command(f"{RESET} --execute", world, tmp_path)
-    assert (err, code) == (
-        "app  t-0, t-1: This is not the correct coordinator\n",
-        1,
-    )
+    assert (err.startswith("app  t-0, t-1: Group authorization failed"), code) == (True, 1)
     assert run_command("history", world, tmp_path)[0] == "Nothing was changed from here.\n"
 
 

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from kcli.client.model import Reassignment
-from kcli.topics.render.topics import question
+from kcli.topics.render.topics import listed_names, question
 from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
 
@@ -85,11 +85,23 @@ def test_a_failure_prints_no_notices(world: World, tmp_path: Path) -> None:
             "--describe --topic test.*",
             ["list_topics", "describe_topics", "describe_configs", "list_partition_reassignments"],
         ),
-        ("--create --topic new", ["create_topics", "describe_cluster"]),  # the journal names the cluster
+        (
+            "--create --topic new",
+            ["describe_topics", "describe_topics", "describe_cluster", "create_topics", "describe_topics"],
+        ),
         ("--create --topic new --partitions 0", []),
         ("--create --topic new --config a", []),
         ("--alter --topic none --partitions 3 --if-exists", ["describe_topics"]),
-        ("--delete --topic orders", ["describe_topics", "describe_configs", "describe_cluster", "delete_topics"]),
+        (
+            "--delete --topic orders",
+            [
+                *["describe_topics", "describe_configs"] * 2,
+                "describe_topics",
+                "describe_cluster",
+                "delete_topics",
+                "describe_topics",
+            ],
+        ),
         ("--delete --topic orders --dry-run", ["describe_topics"]),
     ],
 )
@@ -140,5 +152,6 @@ def test_changing_an_internal_topic_asks_on_a_terminal(
 
 
 def test_a_question_about_many_topics_is_shortened() -> None:
-    lines = question("Delete", [f"t{at}" for at in range(5000)]).splitlines()
+    names = [f"t{at}" for at in range(5000)]
+    lines = [*listed_names(names), question("Delete", names)]
     assert (len(lines), lines[-2:]) == (52, ["  and 4950 more", "Delete these 5000 topics?"])

@@ -1,0 +1,216 @@
+"""The steps of every change, after its tool has read the resources and made a plan:
+
+show and confirm, read again and compare, write the intention, send, read back, write the outcome.
+
+Kafka has no compare-and-set, so what others change between the last read and the request cannot be seen.
+"""
+
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from typing import Generic, NamedTuple
+
+from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN
+from kcli.changes.recorder import Recorder
+from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
+from kcli.client.transport import request_trace
+from kcli.command_line import confirmation, prompts
+from kcli.command_line.confirmation import Prompt
+from kcli.command_line.printing import print_safely
+from kcli.errors import Failure, Refused, few_of
+
+# How long reads may try to settle a request without a clear answer, which may still be on its way.
+SETTLE_S = 2.0
+READ_BACK_TIMEOUT_MS = 5000
+FIRST_PAUSE_S = 0.005
+MAX_PAUSE_S = 1.0
+UNKNOWN_NOTE = "It is unknown whether the cluster has made this change. Check it, or run the command again."
+
+
+class Change(NamedTuple, Generic[Key, Value]):
+    """A plan for resources of one kind.
+
+    former        the values from which it was planned, as far as they are known
+    action        its name in the journal; None: it gets no entry
+    topic_ids     those of its topics, read before `former`
+    is_derived    whether `new` holds only for `former`, as for an undo. Otherwise the user has typed the new values
+    undoes        the entry that it reverts
+    precondition  checks what else the plan relies on. Raises Failure
+    """
+
+    resources: Resources[Key, Value]
+    former: Mapping[Key, Value]
+    new: Mapping[Key, Value]
+    action: str | None = None
+    topic_ids: TopicIds | None = None
+    is_derived: bool = False
+    undoes: str | None = None
+    precondition: Callable[[], None] | None = None
+
+
+def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Errors[Key]:
+    """Make a change. Returns the error for each key; None where the cluster has the new value.
+
+    Raises Failure: the user says no, the plan is out of date, or a request has failed for all keys.
+    """
+    if not change.new:
+        return {}
+    if prompt is not None:
+        confirmation.confirm(prompt)
+    resources = change.resources
+    # The prompt of a protected context may wait as long as any other.
+    resources.approve()
+    current, skipped = _read_again(change)
+    new = {key: value for key, value in change.new.items() if key not in skipped}
+    if not new:
+        return skipped
+    former = {**change.former, **current}
+    recorder = Recorder(resources, change.action, change.topic_ids or {}, change.undoes)
+    recorder.write_intention(former, new)
+    delivery = Delivery(resources, former, new)
+    try:
+        delivery.send()
+        delivery.read_back()
+    finally:
+        recorder.write_outcome(delivery.outcome, delivery.possibly_made)
+        resources.entry = recorder.entry
+    if overwritten := [key for key in _changed_keys(change, current) if key in delivery.possibly_made]:
+        names = _names(resources, overwritten)
+        print_safely(f"Somebody else had changed {names} a moment ago. This command has replaced that.", err=True)
+    return {**skipped, **delivery.results()}
+
+
+def raise_first_error(errors: Errors[Key]) -> None:
+    for error in errors.values():
+        if error is not None:
+            raise error
+
+
+def _read_again(change: Change[Key, Value]) -> tuple[Mapping[Key, Value], dict[Key, Refused]]:
+    """The present values, and the errors of the keys whose topics were replaced.
+
+    Raises Setup: the plan is out of date, and it was confirmed at a prompt or derived from the former values.
+    """
+    resources = change.resources
+    if change.precondition is not None:
+        change.precondition()
+    current = resources.read_if_allowed([key for key in change.new if key in change.former])
+    replaced = _replaced_topics(resources, change.new, change.topic_ids or {})
+    skipped = {key: replaced[topic] for key in change.new if (topic := resources.topic(key)) in replaced}
+    if replaced and prompts.was_answered():
+        raise confirmation.changed_meanwhile(f"Topic '{next(iter(replaced))}' was deleted or replaced")
+    if change.is_derived or prompts.was_answered():
+        if changed := [key for key in _changed_keys(change, current) if key not in skipped]:
+            raise confirmation.changed_meanwhile(f"Somebody else has changed {_names(resources, changed)}")
+        if unread := [key for key in change.new if key in change.former and key not in current and key not in skipped]:
+            raise confirmation.changed_meanwhile(f"Somebody else may have changed {_names(resources, unread)}")
+    return current, skipped
+
+
+def _replaced_topics(resources: Resources[Key, Value], keys: Collection[Key], ids: TopicIds) -> dict[str, Refused]:
+    former_ids = {name: ids[name] for name in resources.topics(keys) if name in ids}
+    return replaced_topics(former_ids, resources.read_topic_ids(former_ids)) if former_ids else {}
+
+
+def _changed_keys(change: Change[Key, Value], current: Mapping[Key, Value]) -> list[Key]:
+    return [key for key, value in current.items() if not change.resources.is_unchanged(change.former[key], value)]
+
+
+def _names(resources: Resources[Key, Value], keys: Collection[Key]) -> str:
+    return few_of([resources.name(key) for key in keys])
+
+
+class Delivery(Generic[Key, Value]):
+    """The requests of a change, and what is known of their effect. A key's outcome is unknown until it is settled."""
+
+    def __init__(self, resources: Resources[Key, Value], former: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
+        self._resources = resources
+        self._former = former
+        self._new = new
+        self._outcomes = dict.fromkeys(new, UNKNOWN)
+        self._errors: dict[Key, Refused | None] = {}
+        self._failure: Failure | None = None  # of all requests
+        self._not_shown: list[Key] = []
+
+    @property
+    def outcome(self) -> str:
+        outcomes = set(self._outcomes.values())
+        return UNKNOWN if UNKNOWN in outcomes else REJECTED if REJECTED in outcomes else DONE
+
+    @property
+    def made(self) -> set[Key]:
+        return {key for key, outcome in self._outcomes.items() if outcome == DONE}
+
+    @property
+    def possibly_made(self) -> set[Key]:
+        """The keys that were not rejected."""
+        return {key for key, outcome in self._outcomes.items() if outcome != REJECTED}
+
+    def send(self) -> None:
+        try:
+            errors = self._resources.send(self._new)
+        except Failure as failure:
+            self._failure = failure
+            if self._resources.is_rejection(failure):
+                self._outcomes = dict.fromkeys(self._new, REJECTED)
+            return
+        for key in self._new:
+            error = self._errors[key] = errors.get(key)
+            if error is None or self._resources.is_rejection(error):
+                self._outcomes[key] = DONE if error is None else REJECTED
+
+    def read_back(self) -> None:
+        """Read until the cluster shows the new values. That settles the keys whose requests had no clear answer."""
+        resources = self._resources
+        pending = [key for key in self._new if self._is_awaited(key)]
+        is_acknowledged = any(self._outcomes[key] == DONE for key in pending)
+        # An acknowledged change is done, even if the cluster cannot be read; an unknown one stays unknown.
+        with suppress(Failure), request_trace.optional_requests(), resources.within(READ_BACK_TIMEOUT_MS):
+            for pause_s in pauses(resources.visible_s if is_acknowledged else SETTLE_S):
+                if not pending:
+                    return
+                resources.pause(pause_s)
+                pending = self._still_missing(pending, resources.read(pending))
+            self._not_shown = [key for key in pending if self._outcomes[key] == DONE]
+
+    def _is_awaited(self, key: Key) -> bool:
+        """A value that was there before, or may have been, proves nothing about a request without an answer."""
+        resources, new = self._resources, self._new[key]
+        if self._outcomes[key] == REJECTED or not resources.is_visible(key, new):
+            return False
+        return self._outcomes[key] == DONE or (
+            key in self._former and not resources.matches(key, self._former[key], new)
+        )
+
+    def _still_missing(self, keys: Collection[Key], actual: Mapping[Key, Value]) -> list[Key]:
+        missing = []
+        for key in keys:
+            if key in actual and self._resources.matches(key, actual[key], self._new[key]):
+                self._outcomes[key] = DONE
+                self._errors[key] = None
+            elif key in actual:
+                missing.append(key)
+        return missing
+
+    def results(self) -> Errors[Key]:
+        """The error for each key. Raises Failure: that of all requests, or the cluster does not show the result."""
+        if self.outcome == UNKNOWN:
+            print_safely(UNKNOWN_NOTE, err=True)
+        if self._failure is not None and self.outcome != DONE:
+            raise self._failure
+        if self._not_shown:
+            names = _names(self._resources, self._not_shown)
+            raise Failure(
+                f"The cluster has accepted the change, but does not show it for {names}",
+                "Somebody else may have changed that again, or the broker lags behind. Check it.",
+            )
+        return self._errors
+
+
+def pauses(total_s: float) -> Iterator[float]:
+    """The pauses before the reads: none before the first, then growing ones that add up to about `total_s`."""
+    yield 0.0
+    pause_s = FIRST_PAUSE_S
+    while total_s > 0:
+        yield pause_s
+        total_s -= pause_s
+        pause_s = min(2 * pause_s, MAX_PAUSE_S)

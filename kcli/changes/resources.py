@@ -1,0 +1,162 @@
+"""What a tool supplies for a change: how its resources are read, changed, named, and written to the journal."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
+from contextlib import AbstractContextManager
+from typing import ClassVar, Generic, TypeVar
+
+from kcli import guard
+from kcli.changes import outcomes
+from kcli.changes.journal import ChangeEntry, Document, Journal
+from kcli.client.admin import Admin
+from kcli.client.model import ZERO_ID
+from kcli.client.transport import request_trace
+from kcli.errors import Failure, Refused
+from kcli_protocol.errors import ErrorCode
+
+Key = TypeVar("Key", bound=Hashable)
+Value = TypeVar("Value")
+Result = TypeVar("Result")
+Errors = Mapping[Key, Refused | None]
+TopicIds = Mapping[str, str]
+
+
+class Resources(ABC, Generic[Key, Value]):
+    """Resources of one kind, such as the configs of a topic. Each has a key, and a value that a change replaces.
+
+    visible_s  how long it may take until a read shows an acknowledged change: brokers learn of it from the controller
+    entry      the id of the journal entry, after a change that has one
+    """
+
+    journal: ClassVar[Journal[ChangeEntry] | None] = None
+    visible_s: ClassVar[float] = 30.0
+    entry: str | None = None
+
+    @abstractmethod
+    def read(self, keys: Collection[Key]) -> Mapping[Key, Value]:
+        """The present values. A key is left out if its value is unknown. Raises Failure."""
+
+    @abstractmethod
+    def send(self, values: Mapping[Key, Value]) -> Errors[Key]:
+        """Request these values, and return the error for each key. Raises Failure: that of all keys."""
+
+    @abstractmethod
+    def name(self, key: Key) -> str:
+        """The resource in a sentence: "the offset of billing in orders-0"."""
+
+    @abstractmethod
+    def pause(self, seconds: float) -> None:
+        """Wait between two reads."""
+
+    @abstractmethod
+    def within(self, timeout_ms: int) -> AbstractContextManager[None]:
+        """Limit the time of the reads in this block."""
+
+    def approve(self) -> None:
+        """Return if these resources may be changed. Raises ChangeRefused."""
+        guard.approve_change()
+
+    def topic(self, key: Key) -> str | None:
+        """The topic with which the resource ends."""
+        return None
+
+    def read_topic_ids(self, names: Collection[str]) -> TopicIds | None:
+        """The ids of those topics that exist; None if the cluster does not tell."""
+        return None
+
+    def matches(self, key: Key, actual: Value, requested: Value) -> bool:
+        """Whether a value that was read is the requested one, perhaps in the cluster's own spelling."""
+        return actual == requested
+
+    def is_unchanged(self, former: Value, actual: Value) -> bool:
+        """Whether two reads agree, apart from what changes by itself."""
+        return former == actual
+
+    def is_visible(self, key: Key, requested: Value) -> bool:
+        """Whether a read can show that this value was set."""
+        return True
+
+    def is_rejection(self, failure: Failure) -> bool:
+        """Whether an error proves that nothing was changed."""
+        return outcomes.is_rejection(failure)
+
+    def to_entry(self, former: Mapping[Key, Value], new: Mapping[Key, Value]) -> Document | None:
+        """The tool's own fields of the journal entry; None if there is nothing to record."""
+        return None
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[Mapping[Key, Value], Mapping[Key, Value]]:
+        """The former and the new values that an entry has of these resources."""
+        return {}, {}
+
+    def read_if_allowed(self, keys: Collection[Key]) -> Mapping[Key, Value]:
+        """As `read`, for a change that does not need the values."""
+        return (if_allowed(lambda: self.read(keys), self.is_rejection) if keys else None) or {}
+
+    def topics(self, keys: Iterable[Key]) -> list[str]:
+        return sorted({topic for key in keys if (topic := self.topic(key)) is not None})
+
+
+class ClusterResources(Resources[Key, Value]):
+    """Resources that are read and changed by requests of Kafka's protocol."""
+
+    def __init__(self, admin: Admin) -> None:
+        self.admin = admin
+
+    def pause(self, seconds: float) -> None:
+        self.admin.pause(seconds)
+
+    def within(self, timeout_ms: int) -> AbstractContextManager[None]:
+        return self.admin.within(timeout_ms)
+
+    def read_topic_ids(self, names: Collection[str]) -> TopicIds | None:
+        return topic_ids(self.admin, names)
+
+
+def if_allowed(
+    read: Callable[[], Result], is_rejection: Callable[[Failure], bool] = outcomes.is_rejection
+) -> Result | None:
+    """The result of a read; None if the user may not make it, or the cluster does not offer it.
+
+    Raises Failure: the cluster does not answer, so a second try may show what this one would miss.
+    """
+    try:
+        with request_trace.optional_requests():
+            return read()
+    except Failure as failure:
+        if not is_rejection(failure):
+            raise
+        return None
+
+
+def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
+    """The ids of the existing topics among these names; None if the user may not describe them.
+
+    Read them before anything else about the topics: a value of a replaced topic must not pass for one of its successor.
+    Brokers before Kafka 2.8 give all topics ZERO_ID.
+    """
+
+    def read() -> TopicIds:
+        try:
+            return {topic.name: topic.id for topic in admin.describe_topics(sorted(names))}
+        except Refused as refused:
+            if refused.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED or len(names) == 1:
+                raise
+        # One topic that the user may not describe hides the others.
+        requested_names = set(names)
+        return {topic.name: topic.id for topic in admin.list_topics() if topic.name in requested_names}
+
+    return if_allowed(read) if names else {}
+
+
+def replaced_topics(former: TopicIds, current: TopicIds | None) -> dict[str, Refused]:
+    """The topics that are no longer those with the former ids, each with the error that says so."""
+    if current is None:
+        return {}
+    errors = {}
+    for name, former_id in former.items():
+        if name not in current:
+            errors[name] = Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        elif former_id not in (current[name], ZERO_ID):
+            message = f"Topic '{name}' was deleted and created again meanwhile. The new topic is left as it is."
+            errors[name] = Refused(ErrorCode.UNKNOWN_TOPIC_ID, message)
+    return errors

@@ -1,0 +1,202 @@
+"""Configs, quotas and passwords as the resources of a change. The key is the name of a config; None deletes it."""
+
+from collections.abc import Collection, Mapping, Sequence
+
+from kcli import server_files
+from kcli.changes.execution import Change
+from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
+from kcli.changes.resources import ClusterResources, Errors
+from kcli.client.admin import Admin
+from kcli.client.connection import properties
+from kcli.client.model import ConfigResource, Setting, SettingChange
+from kcli.client.model.quotas import NewScram
+from kcli.commands.configs import plan
+from kcli.commands.configs.describe import KINDS
+from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
+from kcli.errors import Refused
+from kcli.topics.plan.retention import RETENTION
+
+ConfigValue = str | float | None
+Values = Mapping[str, ConfigValue]
+ALTER = "alter"
+LOGGERS = "broker-loggers"
+JOURNAL = Journal("configs", "journal-configs", read_entry, missing="The journal has no change of settings")
+
+
+def entities_of(entry: ChangeEntry) -> ConfigEntities:
+    return ConfigEntities(tuple(entry.details["types"]), tuple(entry.details["names"]))
+
+
+class EntityConfigs(ClusterResources[str, ConfigValue]):
+    """What configs, quotas and passwords share. One request changes all values of an entity, or none."""
+
+    journal = JOURNAL
+
+    def __init__(self, admin: Admin, entities: ConfigEntities) -> None:
+        super().__init__(admin)
+        self.entities = entities
+
+    def name(self, key: str) -> str:
+        return key
+
+    def matches(self, key: str, actual: ConfigValue, requested: ConfigValue) -> bool:
+        return plan.is_same_value(actual, requested)
+
+    def validate(self, values: Values) -> None:
+        """Let the cluster check a change without making it. Raises Refused."""
+
+    def edit(self, former: Values, new: Values) -> SettingsEdit:
+        """A change as it is shown and recorded."""
+        return SettingsEdit(self.entities, former, new)
+
+    def to_entry(self, former: Values, new: Values) -> Document | None:
+        edit = self.edit(former, new)
+        return None if edit.new == edit.former else self._entry_fields(edit)
+
+    def _entry_fields(self, edit: SettingsEdit) -> Document:
+        return {
+            "types": self.entities.types,
+            "names": self.entities.names,
+            "former": dict(edit.former),
+            "new": {name: edit.new[name] for name in edit.former},
+            "defaults": dict(edit.defaults),
+        }
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[Values, Values]:
+        if entities_of(entry) != self.entities:
+            return {}, {}
+        deletions_last = dict(sorted(entry.former.items(), key=lambda config: config[1] is None))
+        return deletions_last, {name: value for name, value in (entry.new or {}).items() if value != properties.HIDDEN}
+
+
+class Configs(EntityConfigs):
+    """The configs of a topic, a broker, a group or a subscription, or the loggers of a broker.
+
+    settings  what the last read has found; for a topic also the configs that delete records
+    defaults  the values in effect where nothing is set, as an earlier entry has recorded them
+    """
+
+    def __init__(self, admin: Admin, entities: ConfigEntities, defaults: Values | None = None) -> None:
+        super().__init__(admin, entities)
+        self.kind = entities.types[0]
+        self.resource = ConfigResource(KINDS[self.kind], entities.names[0])
+        self.settings: Sequence[Setting] = ()
+        self._defaults = dict(defaults or {})
+        self._reported_as_plain: set[str] = set()
+
+    def plan(self, values: Values) -> Change[str, ConfigValue]:
+        ids = self.read_topic_ids(self.topics(values))
+        return Change(self, self.read_if_allowed(values), values, ALTER, ids)
+
+    def topic(self, key: str) -> str | None:
+        return self.resource.name if self.kind == "topics" else None
+
+    def read(self, keys: Collection[str]) -> Values:
+        """Brokers do not report secrets, so these are left out."""
+        names = None if self.kind == LOGGERS else (*keys, *(RETENTION if self.kind == "topics" else ()))
+        settings = self.admin.describe_configs([self.resource], names, synonyms=True)[self.resource]
+        if isinstance(settings, Refused):
+            raise settings
+        self.settings = settings
+        self._reported_as_plain |= {setting.name for setting in settings if not setting.sensitive}
+        secret = plan.secret(settings, keys)
+        values = plan.former(
+            settings, plan.source(self.kind, self.resource.name), [key for key in keys if key not in secret]
+        )
+        self._defaults |= plan.defaults(settings, values)
+        return values
+
+    def is_visible(self, key: str, requested: ConfigValue) -> bool:
+        """A logger always has a level. Of the configs of plugins and listeners, brokers may report other names."""
+        return requested is not None if self.kind == LOGGERS else server_files.is_plain_config(key, of_listener=False)
+
+    def send(self, values: Values) -> Errors[str]:
+        self._alter(values, validate_only=False)
+        return {}
+
+    def validate(self, values: Values) -> None:
+        self._alter(values, validate_only=True)
+
+    def _alter(self, values: Values, *, validate_only: bool) -> None:
+        changes = [
+            SettingChange(name, None, "delete") if value is None else SettingChange(name, str(value))
+            for name, value in values.items()
+        ]
+        refused = self.admin.incremental_alter_configs({self.resource: changes}, validate_only=validate_only)
+        if error := refused[self.resource]:
+            raise error
+
+    def edit(self, former: Values, new: Values) -> SettingsEdit:
+        """Secrets are hidden. That a secret config of a plugin was not set before is no secret, and can be restored."""
+        shown_former = {
+            name: value
+            for name, value in former.items()
+            if not (properties.SECRET.search(name) or self._is_secret(name, value))
+        }
+        shown_new = {name: properties.HIDDEN if self._is_secret(name, value) else value for name, value in new.items()}
+        defaults = {name: value for name, value in self._defaults.items() if not self._is_secret(name, value)}
+        return SettingsEdit(self.entities, shown_former, shown_new, defaults)
+
+    def _is_secret(self, name: str, value: ConfigValue) -> bool:
+        """As for brokers, a config of unknown type is secret: it may be the token of a plugin."""
+        if value is None or self.kind == LOGGERS:
+            return False
+        is_plain = name in self._reported_as_plain or server_files.is_plain_config(name)
+        return not is_plain or plan.looks_secret(name, value)
+
+
+class Quotas(EntityConfigs):
+    """The quotas of a user, a client or an address. `current` has those that the last read has found."""
+
+    def __init__(self, admin: Admin, entities: ConfigEntities) -> None:
+        super().__init__(admin, entities)
+        self._entity = plan.entity(entities)
+        self.current: Mapping[str, float] = {}
+
+    def read(self, keys: Collection[str]) -> Values:
+        self.current = self.admin.describe_client_quotas(dict(self._entity)).get(self._entity, {})
+        return {name: self.current.get(name) for name in keys}
+
+    def send(self, values: Values) -> Errors[str]:
+        self._alter(values, validate_only=False)
+        return {}
+
+    def validate(self, values: Values) -> None:
+        self._alter(values, validate_only=True)
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[Values, Values]:
+        former, new = super().from_entry(entry)
+        return _as_quotas(former), _as_quotas(new)
+
+    def _alter(self, values: Values, *, validate_only: bool) -> None:
+        # Brokers reject the deletion of a quota that is not set.
+        quotas = {
+            name: value for name, value in _as_quotas(values).items() if value is not None or name in self.current
+        }
+        self.admin.alter_client_quotas(self._entity, quotas, validate_only=validate_only)
+
+
+def _as_quotas(values: Values) -> dict[str, float | None]:
+    return {name: None if value is None else float(value) for name, value in values.items()}
+
+
+class Passwords(EntityConfigs):
+    """The SCRAM credentials of a user, by mechanism. Brokers do not report them, so an entry cannot be undone."""
+
+    def __init__(self, admin: Admin, entities: ConfigEntities, credentials: Sequence[NewScram]) -> None:
+        super().__init__(admin, entities)
+        self._credentials = credentials
+
+    def read(self, keys: Collection[str]) -> Values:
+        return {}
+
+    def is_visible(self, key: str, requested: ConfigValue) -> bool:
+        return False
+
+    def send(self, values: Values) -> Errors[str]:
+        deleted = [mechanism for mechanism, value in values.items() if value is None]
+        self.admin.alter_user_scram_credentials(self.entities.names[0], self._credentials, deleted)
+        return {}
+
+    def to_entry(self, former: Values, new: Values) -> Document:
+        return self._entry_fields(SettingsEdit(self.entities, {}, {}))

@@ -1,0 +1,50 @@
+"""The levels of features as the resources of a change."""
+
+from collections.abc import Collection, Mapping, Sequence
+
+from kcli.changes.journal import ChangeEntry, Document, journal_of_changes
+from kcli.changes.resources import ClusterResources, Errors
+from kcli.client.admin import Admin
+from kcli.client.model.features import Feature
+from kcli.errors import Refused
+
+JOURNAL = journal_of_changes("features")
+
+
+class FeatureLevels(ClusterResources[str, int]):
+    """The key is the name of a feature.
+
+    modes     how each may change: "upgrade", "downgrade" or "unsafe"
+    features  what the last read has found
+    """
+
+    journal = JOURNAL
+
+    def __init__(self, admin: Admin, modes: Mapping[str, str]) -> None:
+        super().__init__(admin)
+        self.modes = modes
+        self.features: Sequence[Feature] = ()
+
+    def read(self, keys: Collection[str]) -> dict[str, int]:
+        self.features = self.admin.describe_features().features
+        return {feature.name: feature.level for feature in self.features if feature.name in keys}
+
+    def send(self, values: Mapping[str, int]) -> Errors[str]:
+        return self.update(values, validate_only=False)
+
+    def update(self, levels: Mapping[str, int], *, validate_only: bool) -> Errors[str]:
+        """Send a request for each mode."""
+        errors: dict[str, Refused | None] = {}
+        for mode in dict.fromkeys(self.modes[name] for name in levels):
+            of_mode = {name: level for name, level in levels.items() if self.modes[name] == mode}
+            errors |= self.admin.update_features(of_mode, mode, validate_only=validate_only)
+        return errors
+
+    def name(self, key: str) -> str:
+        return key
+
+    def to_entry(self, former: Mapping[str, int], new: Mapping[str, int]) -> Document:
+        return {"former": dict(former), "new": dict(new)}
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[Mapping[str, int], Mapping[str, int]]:
+        return entry.former, entry.new or {}

@@ -1,0 +1,120 @@
+"""The start offsets of share groups, and whole groups, as the resources of a change."""
+
+from abc import abstractmethod
+from collections.abc import Collection, Iterable, Mapping
+
+from kcli.changes.execution import Change
+from kcli.changes.journal import ChangeEntry, Document, journal_of_changes
+from kcli.changes.resources import ClusterResources, Errors
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.errors import Refused
+from kcli.groups.changes import GroupOffsets, GroupPartition, by_group, errors_of_group, flattened
+from kcli_protocol.errors import ErrorCode
+
+JOURNAL = journal_of_changes("share-groups")
+# None: the group has not read the partition.
+Starts = Mapping[GroupPartition, int | None]
+
+
+class StartOffsets(GroupOffsets[int | None]):
+    journal = JOURNAL
+
+    def read(self, keys: Collection[GroupPartition]) -> Starts:
+        starts = read_starts(self.admin, {group for group, _ in keys})
+        return {(group, partition): starts[group].get(partition) for group, partition in keys if group in starts}
+
+    def send(self, values: Starts) -> Errors[GroupPartition]:
+        groups = by_group({key: offset for key, offset in values.items() if offset is not None})
+        return {key: error for group, offsets in groups.items() for key, error in self._alter(group, offsets).items()}
+
+    def _alter(self, group: str, offsets: Mapping[TopicPartition, int]) -> Errors[GroupPartition]:
+        return errors_of_group(group, offsets, lambda: self.admin.alter_share_group_offsets(group, offsets))
+
+    def to_entry(self, former: Starts, new: Starts) -> Document:
+        return {"former": _rows(former), "new": _rows(new)}
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[Starts, Starts]:
+        """A partition that had not been read has no offset to restore."""
+        former = {key: offset for key, offset in _parse_rows(entry.former).items() if offset is not None}
+        return former, _parse_rows(entry.new or ())
+
+
+class _Deletion(ClusterResources[str, Starts]):
+    """The value has the start offsets that go with a key."""
+
+    journal = JOURNAL
+    visible_s = GroupOffsets.visible_s
+
+    def plan(self, action: str, keys: Iterable[str]) -> Change[str, Starts]:
+        new: dict[str, Starts] = {key: {} for key in keys}
+        former = self.read_if_allowed(new)
+        ids = self.read_topic_ids({topic for starts in former.values() for _, (topic, _) in starts})
+        return Change(self, former, new, action, ids)
+
+    @abstractmethod
+    def read(self, keys: Collection[str]) -> Mapping[str, Starts]: ...
+
+    def matches(self, key: str, actual: Starts, requested: Starts) -> bool:
+        return all(offset is None for offset in actual.values())
+
+    def to_entry(self, former: Mapping[str, Starts], new: Mapping[str, Starts]) -> Document:
+        return {"former": [row for starts in former.values() for row in _rows(starts)]}
+
+
+class ShareGroupDeletion(_Deletion):
+    """The key is the name of a group."""
+
+    def read(self, keys: Collection[str]) -> Mapping[str, Starts]:
+        return {group: flattened({group: starts}) for group, starts in read_starts(self.admin, keys).items()}
+
+    def send(self, values: Mapping[str, Starts]) -> Errors[str]:
+        return self.admin.delete_share_groups([*values])
+
+    def name(self, key: str) -> str:
+        return f"the offsets of group {key}"
+
+
+class StartOffsetDeletion(_Deletion):
+    """The key is a topic of the group."""
+
+    def __init__(self, admin: Admin, group: str) -> None:
+        super().__init__(admin)
+        self._group = group
+
+    def read(self, keys: Collection[str]) -> Mapping[str, Starts]:
+        groups = read_starts(self.admin, [self._group])
+        starts = flattened(groups).items()
+        return {topic: {key: start for key, start in starts if key[1][0] == topic} for topic in keys} if groups else {}
+
+    def send(self, values: Mapping[str, Starts]) -> Errors[str]:
+        return self.admin.delete_share_group_offsets(self._group, [*values])
+
+    def name(self, key: str) -> str:
+        return f"the offsets of group {self._group} in {key}"
+
+    def topic(self, key: str) -> str:
+        return key
+
+
+def read_starts(admin: Admin, groups: Collection[str]) -> dict[str, dict[TopicPartition, int | None]]:
+    """The start offsets of the groups that brokers report. A group that does not exist has none."""
+    starts: dict[str, dict[TopicPartition, int | None]] = {}
+    for group, answer in admin.list_share_group_offsets(sorted(groups)).items():
+        if not isinstance(answer, Refused):
+            known = {key: start for key, start in answer.items() if not isinstance(start, Refused)}
+            starts[group] = {key: start.offset if start else None for key, start in known.items()}
+        elif answer.code == ErrorCode.GROUP_ID_NOT_FOUND:
+            starts[group] = {}
+    return starts
+
+
+def _rows(starts: Starts) -> list[Document]:
+    return [
+        {"group": group, "topic": topic, "partition": partition, "startOffset": offset}
+        for (group, (topic, partition)), offset in sorted(starts.items())
+    ]
+
+
+def _parse_rows(rows: Iterable[Document]) -> Starts:
+    return {(row["group"], (row["topic"], row["partition"])): row["startOffset"] for row in rows}

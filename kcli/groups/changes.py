@@ -1,0 +1,150 @@
+"""Committed offsets and whole groups as the resources of a change. Consumer and streams groups share this journal."""
+
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import TypeVar
+
+from kcli.changes.execution import Change
+from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
+from kcli.changes.resources import ClusterResources, Errors, Value
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset
+from kcli.errors import Refused
+from kcli.groups.render import resets as render
+from kcli_protocol.errors import ErrorCode
+
+Item = TypeVar("Item")
+GroupPartition = tuple[str, TopicPartition]
+Offsets = Mapping[TopicPartition, CommittedOffset]
+JOURNAL = Journal(
+    "consumer-groups",
+    "journal-offsets",
+    read_entry,
+    missing="The journal has no change of offsets",
+    elsewhere="Look at --bootstrap-server.",
+)
+
+
+def by_group(values: Mapping[GroupPartition, Item]) -> dict[str, dict[TopicPartition, Item]]:
+    groups: dict[str, dict[TopicPartition, Item]] = {}
+    for (group, partition), value in values.items():
+        groups.setdefault(group, {})[partition] = value
+    return groups
+
+
+def flattened(groups: Mapping[str, Mapping[TopicPartition, Item]]) -> dict[GroupPartition, Item]:
+    return {(group, partition): value for group, rows in groups.items() for partition, value in rows.items()}
+
+
+def errors_of_group(
+    group: str, partitions: Collection[TopicPartition], send: Callable[[], Errors[TopicPartition]]
+) -> dict[GroupPartition, Refused | None]:
+    """Send a request about some partitions, if there are any. An error of the whole group is that of each."""
+    try:
+        return flattened({group: send()}) if partitions else {}
+    except Refused as refused:
+        return flattened({group: dict.fromkeys(partitions, refused)})
+
+
+class GroupOffsets(ClusterResources[GroupPartition, Value]):
+    """Offsets of any kind of group. A coordinator shows at once what it has acknowledged."""
+
+    visible_s = 1.0
+
+    def name(self, key: GroupPartition) -> str:
+        group, (topic, partition) = key
+        return f"the offset of group {group} in {topic}-{partition}"
+
+    def topic(self, key: GroupPartition) -> str:
+        return key[1][0]
+
+
+class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
+    """The value None deletes an offset."""
+
+    journal = JOURNAL
+
+    def read(self, keys: Collection[GroupPartition]) -> dict[GroupPartition, CommittedOffset | None]:
+        answers = self.admin.list_group_offsets(sorted({group for group, _ in keys}))
+        known = {group: offsets for group, offsets in answers.items() if not isinstance(offsets, Refused)}
+        if not known:
+            raise next(answer for answer in answers.values() if isinstance(answer, Refused))
+        return {(group, partition): known[group].get(partition) for group, partition in keys if group in known}
+
+    def matches(self, key: GroupPartition, actual: CommittedOffset | None, requested: CommittedOffset | None) -> bool:
+        return (actual and actual.offset) == (requested and requested.offset)
+
+    def send(self, values: Mapping[GroupPartition, CommittedOffset | None]) -> Errors[GroupPartition]:
+        errors: dict[GroupPartition, Refused | None] = {}
+        for group, offsets in by_group(values).items():
+            errors |= self._send_for_group(group, offsets)
+        return errors
+
+    def _send_for_group(
+        self, group: str, offsets: Mapping[TopicPartition, CommittedOffset | None]
+    ) -> Errors[GroupPartition]:
+        committed = {partition: offset for partition, offset in offsets.items() if offset is not None}
+        deleted = [partition for partition in offsets if partition not in committed]
+        errors = errors_of_group(group, committed, lambda: self.admin.alter_group_offsets(group, committed))
+        deletions = errors_of_group(group, deleted, lambda: self.admin.delete_group_offsets(group, deleted))
+        # A deleted group has no offsets any more.
+        return errors | {key: error for key, error in deletions.items() if not _is_unknown_group(error)}
+
+    def to_entry(
+        self,
+        former: Mapping[GroupPartition, CommittedOffset | None],
+        new: Mapping[GroupPartition, CommittedOffset | None],
+    ) -> Document | None:
+        return _entry_fields(by_group(former), by_group({key: new[key] for key in former}))
+
+    def from_entry(
+        self, entry: ChangeEntry
+    ) -> tuple[Mapping[GroupPartition, CommittedOffset | None], Mapping[GroupPartition, CommittedOffset | None]]:
+        return flattened(render.parse_offset_rows(entry.former)), flattened(render.parse_offset_rows(entry.new or ()))
+
+
+class GroupDeletion(ClusterResources[str, Offsets]):
+    """The key is a group's name, and the value its offsets. `delete` is the Admin's method for this kind of group."""
+
+    journal = JOURNAL
+    visible_s = GroupOffsets.visible_s
+
+    def __init__(self, admin: Admin, delete: Callable[[Collection[str]], Errors[str]]) -> None:
+        super().__init__(admin)
+        self._delete = delete
+        self._last_read: Mapping[str, Offsets] = {}
+
+    def plan(self, names: Iterable[str]) -> Change[str, Offsets]:
+        new: dict[str, Offsets] = {name: {} for name in names}
+        former = self.read_if_allowed(new)
+        # Kafka deletes the offsets of a topic with it, so a topic that is replaced right now shows in the next read.
+        ids = self.read_topic_ids({topic for offsets in former.values() for topic, _ in offsets})
+        return Change(self, former, new, "delete", ids)
+
+    def read(self, keys: Collection[str]) -> Mapping[str, Offsets]:
+        answers = self.admin.list_group_offsets(keys)
+        self._last_read = {group: offsets for group, offsets in answers.items() if not isinstance(offsets, Refused)}
+        return self._last_read
+
+    def send(self, values: Mapping[str, Offsets]) -> Errors[str]:
+        """A group that had offsets a moment ago and is unknown now was deleted: the client has repeated the request."""
+        errors = self._delete([*values])
+        return {
+            name: None if _is_unknown_group(errors[name]) and self._last_read.get(name) else errors[name]
+            for name in values
+        }
+
+    def name(self, key: str) -> str:
+        return f"the offsets of group {key}"
+
+    def to_entry(self, former: Mapping[str, Offsets], new: Mapping[str, Offsets]) -> Document | None:
+        with_offsets = {group: offsets for group, offsets in former.items() if offsets}
+        return _entry_fields(with_offsets, {group: dict.fromkeys(offsets) for group, offsets in with_offsets.items()})
+
+
+def _entry_fields(former: render.Offsets, new: render.Offsets) -> Document | None:
+    return {"former": render.offset_rows(former), "new": render.offset_rows(new)} if former else None
+
+
+def _is_unknown_group(error: Refused | None) -> bool:
+    return error is not None and error.code == ErrorCode.GROUP_ID_NOT_FOUND

@@ -1,0 +1,195 @@
+"""Topics as the resources of a change: created, deleted, or given more partitions. The key is a topic's name."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import TypedDict
+
+from kcli.changes.execution import Change, carry_out
+from kcli.changes.journal import Document, journal_of_changes
+from kcli.changes.resources import ClusterResources, Errors, Value, if_allowed
+from kcli.client.admin import Admin
+from kcli.client.model import ZERO_ID, ConfigResource, CreatedTopic, NewTopic, Topic
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+JOURNAL = journal_of_changes("topics")
+# The source of a topic's own configs.
+OWN_CONFIG = "DYNAMIC_TOPIC_CONFIG"
+# In an entry, these stand for what only the response to a creation tells.
+UNKNOWN_ID = ""
+UNKNOWN_COUNT = -1
+
+
+class RecordedTopic(TypedDict):
+    """A topic in an entry. `configs` has its own configs, or is None if they were not read."""
+
+    topic: str
+    id: str
+    partitionCount: int
+    replicationFactor: int
+    configs: Mapping[str, str] | None
+
+
+class _Topics(ClusterResources[str, Value]):
+    journal = JOURNAL
+
+    def name(self, key: str) -> str:
+        return f"topic {key}"
+
+    def topic(self, key: str) -> str:
+        return key
+
+
+class TopicCreation(_Topics[bool]):
+    """The value is whether a topic exists. `created` has the topics that this change has created."""
+
+    def __init__(self, admin: Admin, topics: Iterable[NewTopic]) -> None:
+        super().__init__(admin)
+        self._requested = {topic.name: topic for topic in topics}
+        self._existing: dict[str, Topic] = {}
+        self._is_sent = False
+        self.created: dict[str, CreatedTopic] = {}
+
+    def plan(self, action: str, undoes: str | None = None) -> Change[str, bool]:
+        former = self.read_if_allowed(self._requested)
+        return Change(self, former, dict.fromkeys(self._requested, True), action, undoes=undoes)
+
+    def read(self, keys: Collection[str]) -> dict[str, bool]:
+        topics = {topic.name: topic for topic in self.admin.describe_topics([*keys])}
+        if self._is_sent:
+            for name, topic in topics.items():
+                replicas = _replication_factor(topic)
+                self.created.setdefault(name, CreatedTopic(name, topic.id, len(topic.partitions), replicas))
+        else:
+            self._existing = topics
+        return {name: name in topics for name in keys}
+
+    def is_unchanged(self, former: bool, actual: bool) -> bool:
+        """The controller never replaces a topic that somebody else has created."""
+        return True
+
+    def send(self, values: Mapping[str, bool]) -> Errors[str]:
+        self._is_sent = True
+        errors: dict[str, Refused | None] = {}
+        for name, result in zip(
+            values, self.admin.create_topics([self._requested[name] for name in values]), strict=True
+        ):
+            if isinstance(result, Refused):
+                errors[name] = result
+            elif name in self._existing and result.id == self._existing[name].id != ZERO_ID:
+                # The response was lost, and the client has taken the topic that was there for the new one.
+                errors[name] = Refused(ErrorCode.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
+            else:
+                self.created[name] = result
+        return errors
+
+    def to_entry(self, former: Mapping[str, bool], new: Mapping[str, bool]) -> Document | None:
+        rows = [self._recorded(self._requested[name]) for name in new if name in self.created or not former.get(name)]
+        return {"former": [], "new": rows} if rows else None
+
+    def _recorded(self, topic: NewTopic) -> RecordedTopic:
+        created = self.created.get(topic.name) or CreatedTopic(topic.name, UNKNOWN_ID, UNKNOWN_COUNT, UNKNOWN_COUNT)
+        return RecordedTopic(
+            topic=topic.name,
+            id=created.id,
+            partitionCount=created.partitions,
+            replicationFactor=created.replication_factor,
+            configs=dict(topic.configs),
+        )
+
+
+class TopicDeletion(_Topics[RecordedTopic | None]):
+    """The value is what an undo needs to create a topic again; None if it is gone, or another one has its name."""
+
+    def __init__(self, admin: Admin, topics: Sequence[Topic]) -> None:
+        super().__init__(admin)
+        self._topics = topics
+        self._ids = {topic.name: topic.id for topic in topics}
+
+    def plan(self, action: str | None, undoes: str | None = None) -> Change[str, RecordedTopic | None]:
+        former = self._with_configs(self._topics)
+        return Change(self, former, dict.fromkeys(self._ids), action, self._ids, undoes=undoes)
+
+    def read(self, keys: Collection[str]) -> dict[str, RecordedTopic | None]:
+        topics = [topic for topic in self.admin.describe_topics([*keys]) if topic.id == self._ids[topic.name]]
+        return {**dict.fromkeys(keys), **self._with_configs(topics)}
+
+    def _with_configs(self, topics: Sequence[Topic]) -> dict[str, RecordedTopic | None]:
+        # A user may delete a topic without the permission to describe its configs.
+        resources = [ConfigResource("topic", topic.name) for topic in topics]
+        answers = if_allowed(lambda: self.admin.describe_configs(resources, defaults=())) if topics else None
+        configs = {
+            resource.name: {row.name: row.value for row in rows if row.source == OWN_CONFIG and row.value is not None}
+            for resource, rows in (answers or {}).items()
+            if not isinstance(rows, Refused)
+        }
+        return {topic.name: _recorded(topic, configs.get(topic.name)) for topic in topics}
+
+    def is_visible(self, key: str, requested: RecordedTopic | None) -> bool:
+        """Without ids, a topic that a producer has created again looks like the deleted one."""
+        return self._ids[key] != ZERO_ID
+
+    def send(self, values: Mapping[str, RecordedTopic | None]) -> Errors[str]:
+        return self.admin.delete_topics([*values])
+
+    def to_entry(
+        self, former: Mapping[str, RecordedTopic | None], new: Mapping[str, RecordedTopic | None]
+    ) -> Document | None:
+        rows = [row for row in former.values() if row is not None]
+        return {"former": rows, "new": []} if rows else None
+
+
+class TopicGrowth(_Topics[int]):
+    """The value is the number of partitions. `assignments` has the replicas of the added ones, if they are chosen."""
+
+    def __init__(
+        self, admin: Admin, topics: Sequence[Topic], assignments: Mapping[str, Sequence[Sequence[int]]] | None
+    ) -> None:
+        super().__init__(admin)
+        self._topics = {topic.name: topic for topic in topics}
+        self._assignments = assignments
+
+    def plan(self, action: str, partitions: int) -> Change[str, int]:
+        former = {name: len(topic.partitions) for name, topic in self._topics.items()}
+        ids = {name: topic.id for name, topic in self._topics.items()}
+        new = dict.fromkeys(former, partitions)
+        return Change(self, former, new, action, ids, is_derived=self._assignments is not None)
+
+    def read(self, keys: Collection[str]) -> dict[str, int]:
+        return {topic.name: len(topic.partitions) for topic in self.admin.describe_topics([*keys])}
+
+    def send(self, values: Mapping[str, int]) -> Errors[str]:
+        return self.admin.create_partitions(values, self._assignments)
+
+    def to_entry(self, former: Mapping[str, int], new: Mapping[str, int]) -> Document | None:
+        rows = [_recorded(self._topics[name], None) for name in new if former[name] < new[name]]
+        before, after = ([{**row, "partitionCount": counts[row["topic"]]} for row in rows] for counts in (former, new))
+        return {"former": before, "new": after} if rows else None
+
+
+def existing_topics(admin: Admin, names: Collection[str]) -> Sequence[Topic]:
+    """The topics for `delete_topics`, to be read before anything is shown or changed."""
+    return (if_allowed(lambda: admin.describe_topics([*names])) if names else None) or ()
+
+
+def delete_topics(admin: Admin, names: Collection[str], existing: Sequence[Topic]) -> dict[str, Refused]:
+    """Delete topics as the last step of another change, without an entry of their own. Returns the errors."""
+    topics = [topic for topic in existing if topic.name in names]
+    errors = dict(carry_out(TopicDeletion(admin, topics).plan(None)))
+    # Only the broker can say why the others could not be described.
+    if others := [name for name in names if name not in errors]:
+        errors |= admin.delete_topics(others)
+    return {name: error for name in names if (error := errors[name])}
+
+
+def _recorded(topic: Topic, configs: Mapping[str, str] | None) -> RecordedTopic:
+    return RecordedTopic(
+        topic=topic.name,
+        id=topic.id,
+        partitionCount=len(topic.partitions),
+        replicationFactor=_replication_factor(topic),
+        configs=configs,
+    )
+
+
+def _replication_factor(topic: Topic) -> int:
+    return min((len(partition.replicas) for partition in topic.partitions), default=1)
