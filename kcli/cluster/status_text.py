@@ -47,12 +47,14 @@ def up(
     is_default: bool,
     admin_properties: str | None = None,
     registry_urls: Sequence[str] = (),
+    columns: int | None = None,
 ) -> str:
     """The result of `up`.
 
     dir_option        the option that refers to this cluster in suggested commands; empty for the default one
     is_default        whether commands use this cluster without an option
     admin_properties  the client.properties of the administrator of a secured cluster
+    columns           the width of the terminal, if there is one
     """
     lines = [
         summary,
@@ -72,10 +74,25 @@ def up(
             f"           {rights}",
         ]
     elif not is_default:
-        lines.insert(2, f"  use it   export KCLI_BOOTSTRAP_SERVER={bootstrap}")
+        lines[2:2] = _export_lines(bootstrap, columns)
     if registry_urls:
         lines.insert(2, f"  schemas  {','.join(registry_urls)}")
     return "\n".join(lines) + "\n"
+
+
+def _export_lines(bootstrap: str, columns: int | None) -> list[str]:
+    """If the line does not fit, it stands below its label, and breaks between addresses so that it can be pasted."""
+    variable = "export KCLI_BOOTSTRAP_SERVER="
+    if columns is None or len(f"  use it   {variable}{bootstrap}") <= columns:
+        return [f"  use it   {variable}{bootstrap}"]
+    first, *others = bootstrap.split(",")
+    lines = ["  use it", f"  {variable}{first}"]
+    for address in others:
+        if len(f"{lines[-1]},{address},\\") <= columns:
+            lines[-1] += f",{address}"
+        else:
+            lines[-1:] = [f"{lines[-1]},\\", address]
+    return lines
 
 
 def status(rows: Sequence[NodeRow], path: str, bootstrap: str, summary: str = "") -> str:

@@ -1,6 +1,7 @@
 """The layout of a command's help: `--help` describes the main options, and `--help-all` every one."""
 
 import shutil
+import sys
 from collections.abc import Mapping, Sequence
 
 import click
@@ -27,10 +28,10 @@ def program_overview(summary_text: str, summaries: Mapping[str, str], daily: Seq
     """The help of `kcli` for one screen: the daily commands with their summaries, and the names of the others."""
     columns = help_columns()
     described = [ALIASES.get(name, name) for name in daily]
-    others = ", ".join(name for name in summaries if name not in described)
+    aliases = [alias for alias in ALIASES if alias not in daily]
+    others = ", ".join(name for name in (*aliases, *summaries) if name not in described)
     lines = [
         *wrap_sentence(f"{PROGRAM_USAGE}    {summary_text}", columns),
-        "",
         *definition_lines([(name, summaries[ALIASES.get(name, name)]) for name in daily], columns),
         "",
         *wrap_sentence(f"Also: {others}", columns),
@@ -59,13 +60,17 @@ def program_help(ctx: click.Context, sections: Mapping[str, Mapping[str, str]]) 
 
 
 def command_help(ctx: click.Context, *, complete: bool) -> str:
-    """The help of the context's command, without a line break at its end."""
+    """The help of the context's command, without a line break at its end.
+
+    If the short help is longer than the terminal, its examples come last, where they stay on the screen.
+    """
     page, columns = help_page(ctx), help_columns()
     first_paragraph, *details = (wrap_sentence(paragraph, columns) for paragraph in page.paragraphs)
     commands = [(name, summary(command)) for name, command in page.subcommands.items()]
+    examples = _section("Examples", _example_lines(page.examples, columns))
     blocks = [
         [*wrap_sentence(f"Usage: {page.usage}", columns, INDENT), *first_paragraph],
-        _section("Examples", _example_lines(page.examples, columns)),
+        examples,
         _option_section(page, Kind.ACTION, columns),
         _section("Commands", definition_lines(commands, columns)),
         _option_section(page, Kind.MAIN, columns),
@@ -75,6 +80,9 @@ def command_help(ctx: click.Context, *, complete: bool) -> str:
         blocks += details
     else:
         blocks += [*details, _other_options(page, columns)]
+        height = sum(len(lines) + 1 for lines in blocks if lines)
+        if sys.stdout.isatty() and height > shutil.get_terminal_size().lines:
+            blocks.append(blocks.pop(blocks.index(examples)))
     return "\n\n".join("\n".join(lines) for lines in blocks if lines)
 
 

@@ -16,6 +16,7 @@ from collections.abc import Mapping, Sequence
 import click
 
 from kcli.client.admin import Admin
+from kcli.client.model.groups import GroupLag
 from kcli.command_line import options, suggestions, unknown
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely, terminal_columns
@@ -100,6 +101,7 @@ def command(
     if watch and not interval:
         raise Usage("Option interval has to be more than 0 if watch is used")
     topic_matches = topic_matcher(topic)
+    explains = bool(group) and not watch
     history: deque[plan.OffsetSnapshot] = deque()
     if interval:
         history.append(group_lag.poll(admin, group, topic_matches).offsets)
@@ -109,6 +111,8 @@ def command(
         lags = group_lag.lags(admin, polled, history[0] if history else None)
         if topic is not None:
             lags = tuple(lag for lag in lags if lag.partitions != ())
+        stuck = group_lag.stuck_partitions(admin, polled, history[0] if history else None) if explains else {}
+        lags = tuple(_never_catching_up(lag, stuck.get(lag.group, ())) for lag in lags)
         exceeded = plan.exceeded_limits(lags, max_lag, max_lag_seconds)
         uncertain = plan.unknown_lags(lags, max_lag, max_lag_seconds)
         failures = (*exceeded, *unknown.error_lines(polled.failed), *unknown.lines_by_reason(uncertain))
@@ -117,15 +121,20 @@ def command(
             failures, window = render.footer(failures, window)
         text = render.partitions(lags, _utc, window) if partitions else render.groups(lags, window)
         data = render.data(lags, exceeded, polled.failed)
-        report = Report(text, data, failures, exit_code=EXCEEDED if exceeded else 0)
-        if group and not watch:
-            stuck = group_lag.stuck_partitions(admin, polled, history[0] if history else None)
+        report = Report(text, data, failures, exit_code=EXCEEDED if exceeded else 0, alarms=(render.NEVER,))
+        if explains:
             return _with_causes(report, [stuck[lag.group] for lag in lags if lag.group in stuck], data)
         if not watch or number == times:
             return report
         _print_table(report)
         _remember(history, polled.offsets)
     raise AssertionError("the count does not end")
+
+
+def _never_catching_up(lag: GroupLag, partitions: Sequence[StuckPartition]) -> GroupLag:
+    """Members that are stuck in one partition do not catch up, however fast they consume the others."""
+    is_stuck = bool(lag.members) and any(stuck.is_certain for stuck in partitions)
+    return lag._replace(is_losing=True) if is_stuck else lag
 
 
 def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], data: Mapping[str, object]) -> Report:

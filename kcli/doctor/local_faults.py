@@ -1,5 +1,6 @@
-"""The fault rules of a cluster, if it is one that `kcli cluster` or a test has started on this machine."""
+"""The fault rules and the stopped nodes of a cluster that `kcli cluster` or a test has started on this machine."""
 
+import shlex
 from collections.abc import Collection
 from contextlib import suppress
 
@@ -22,6 +23,15 @@ def active_faults(addresses: Collection[Address]) -> tuple[ActiveFault, ...]:
         ActiveFault(rule.id, rule_text(rule), f"kcli cluster fault --clear --id {rule.id}{dir_option(cluster)}")
         for rule in (counted.rule for counted in list_rules(cluster) if counted.is_active)
     )
+
+
+def start_commands(addresses: Collection[Address]) -> dict[int, tuple[str, ...]]:
+    """For each node without a process in the local cluster at one of these addresses, the command that starts it."""
+    cluster = _running_cluster_at(addresses)
+    if cluster is None:
+        return {}
+    stopped = [read_node(folder).id for folder in cluster.folders() if not folder.is_alive]
+    return {node: ("cluster", "start", str(node), *shlex.split(dir_option(cluster))) for node in stopped}
 
 
 def _running_cluster_at(addresses: Collection[Address]) -> LocalCluster | None:

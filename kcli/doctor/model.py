@@ -25,6 +25,10 @@ class ByteSize(int):
     """A number of bytes."""
 
 
+class Count(int):
+    """A number of things, for a message that has no noun after it."""
+
+
 class Duration(int):
     """A number of milliseconds."""
 
@@ -37,7 +41,7 @@ class Name(str):
     """The name of a topic, partition, group or client. Messages quote it, because it may be any text."""
 
 
-Fact = Union[str, int, ByteSize, Duration, Timestamp, Sequence[str], Sequence[int]]  # noqa: UP007  also used at run time
+Fact = Union[str, int, ByteSize, Count, Duration, Timestamp, Sequence[str], Sequence[int]]  # noqa: UP007  also used at run time
 
 
 class ConnectionProblem(NamedTuple):
@@ -196,6 +200,7 @@ class Snapshot(NamedTuple):
     share_version          the level of the feature share.version, if there are such groups
     faults                 the active fault rules, if this is a local cluster
     not_offered            the parts of the snapshot that this cluster does not offer, as managed services do not
+    start_commands         for each node of a local cluster that has no process, the command that starts it
     unknown                the parts of the snapshot that could not be read, with the reasons
     """
 
@@ -229,6 +234,7 @@ class Snapshot(NamedTuple):
     share_version: int | None = None
     machine: LocalMachine | None = None
     faults: tuple[ActiveFault, ...] = ()
+    start_commands: Mapping[int, tuple[str, ...]] = {}
     not_offered: tuple[str, ...] = ()
     unknown: Mapping[str, Sequence[str]] = {}
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS
@@ -269,6 +275,7 @@ class Finding(NamedTuple):
     fixable   whether the commands fix the problem without losing data or copying much: then --fix runs them
 
     A finding that `is_tentative` would be a false alarm too often, so it is shown only if the user names its check.
+    One that `is_effect_of_dead_broker` is left out if the check `brokers` runs, whose finding includes it.
     """
 
     check: str
@@ -279,3 +286,4 @@ class Finding(NamedTuple):
     commands: tuple[tuple[str, ...], ...] = ()
     fixable: bool = False
     is_tentative: bool = False
+    is_effect_of_dead_broker: bool = False

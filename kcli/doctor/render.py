@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.connection import Connection
-from kcli.doctor.model import CRITICAL, SEVERITIES, ByteSize, Duration, Fact, Finding, Name, Snapshot, Timestamp
+from kcli.doctor.model import CRITICAL, SEVERITIES, ByteSize, Count, Duration, Fact, Finding, Name, Snapshot, Timestamp
 from kcli.doctor.plan import checks_needing
 from kcli.errors import few_of
 from kcli.report import printable
@@ -47,20 +47,30 @@ def _quoted(name: str) -> str:
     return f"'{printable(name)}'"
 
 
-def format_message(text: str, facts: Mapping[str, Fact], mark: Callable[[str], str] = _quoted) -> str:
-    """Replace the placeholders of a finding's message or advice by its facts. `mark` formats each Name."""
-    return PLACEHOLDER.sub(lambda placeholder: _format_fact(facts[placeholder[1]], placeholder[2], mark), text)
+def format_message(
+    text: str,
+    facts: Mapping[str, Fact],
+    mark: Callable[[str], str] = _quoted,
+    format_count: Callable[[int], str] = str,
+) -> str:
+    """Replace the placeholders of a finding's message or advice by its facts.
+
+    `mark` formats each Name, and `format_count` each number of things, but not ids and offsets.
+    """
+    return PLACEHOLDER.sub(lambda match: _format_fact(facts[match[1]], match[2], mark, format_count), text)
 
 
-def _format_fact(fact: Fact, noun: str | None, mark: Callable[[str], str]) -> str:
+def _format_fact(fact: Fact, noun: str | None, mark: Callable[[str], str], format_count: Callable[[int], str]) -> str:
     if isinstance(fact, ByteSize):
         return format_size(fact)
     if isinstance(fact, Duration):
         return format_duration(fact / 1000)
     if isinstance(fact, Timestamp):
         return format_utc(fact, "seconds")
+    if isinstance(fact, int) and noun:
+        return f"{format_count(fact)} {noun}{'' if fact == 1 else 's'}"
     if isinstance(fact, int):
-        return count_of(fact, noun) if noun else str(fact)
+        return format_count(fact) if isinstance(fact, Count) else str(fact)
     if isinstance(fact, str):
         return _format_value(fact, mark)
     prefix = f"{noun}{'s' if len(fact) > 1 else ''} " if noun else ""
@@ -105,7 +115,12 @@ def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int
 
 def command_lines(finding: Finding, cluster_options: Sequence[str]) -> list[str]:
     """The first of a finding's commands, as shell commands."""
-    return [line(words, cluster_options) for words in finding.commands[:MAX_COMMANDS]]
+    return [_command_line(words, cluster_options) for words in finding.commands[:MAX_COMMANDS]]
+
+
+def _command_line(words: Sequence[str], cluster_options: Sequence[str]) -> str:
+    """`kcli cluster start` finds its cluster by a directory, and not by an address."""
+    return line(words, () if tuple(words[:2]) == ("cluster", "start") else cluster_options)
 
 
 def summary(findings: Sequence[Finding], snapshot: Snapshot, checks: Collection[str]) -> str:
@@ -170,7 +185,7 @@ def finding_data(finding: Finding, cluster_options: Sequence[str]) -> dict[str, 
         "advice": format_message(finding.advice, finding.facts) if finding.advice else None,
         "facts": {name: _fact_value(fact) for name, fact in finding.facts.items()},
         "commands": [["kcli", *words] for words in finding.commands],
-        "lines": [line(words, cluster_options) for words in finding.commands],
+        "lines": [_command_line(words, cluster_options) for words in finding.commands],
         "mends": finding.fixable,
     }
 

@@ -89,6 +89,8 @@ def take_snapshot(
     if snapshot.cluster is None:
         missing = [part for part in plan.OPTIONAL_PARTS if part in parts and part != plan.FAULTS]
         return snapshot._replace(unknown={**dict.fromkeys(missing, ("No broker can be reached",)), **problems})
+    if any(broker.fenced for broker in snapshot.brokers):
+        snapshot = snapshot._replace(start_commands=local_faults.start_commands(connection.bootstrap))
     connection = connection._replace(bootstrap=snapshot.reachable_addresses)
     if plan.CERTIFICATES in parts:
         snapshot = snapshot._replace(certificates=reachability.certificates(snapshot, connection))

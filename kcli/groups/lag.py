@@ -93,10 +93,10 @@ def stuck_partitions(
 
     after = polled.offsets
     watched_ms = after.now_ms - before.now_ms if before else 0
-    groups = (
+    groups = [
         GroupOffsets(name, len(group.members), numbers(after, name), numbers(before, name), watched_ms)
         for name, group in polled.groups.items()
-    )
+    ]
     return stuck.stuck_partitions(admin, groups, after.ends, time.time_ns() // 1_000_000)
 
 

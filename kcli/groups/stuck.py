@@ -1,6 +1,6 @@
 """Reading the records at which groups stand still, with their neighbours, to find out why."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -20,23 +20,24 @@ ROUNDS_BEFORE, ROUNDS = 3, 8
 
 
 def stuck_partitions(
-    admin: Admin, groups: Iterable[plan.GroupOffsets], ends: Mapping[TopicPartition, int], now_ms: int
+    admin: Admin, groups: Collection[plan.GroupOffsets], ends: Mapping[TopicPartition, int], now_ms: int
 ) -> dict[str, tuple[StuckPartition, ...]]:
     """The partitions in which each group is stuck, those with a record that differs first. Most groups have none."""
-    places = [place for group in groups for place in plan.standstills(group, ends)]
-    if not places:
+    oldest: dict[TopicPartition, int] = {}
+    for group in groups:
+        for key, offset in plan.unmoved_offsets(group, ends).items():
+            oldest[key] = min(offset, oldest.get(key, offset))
+    if not oldest:
         return {}
-    partitions = sorted({place.partition for place in places})
     # This adds to the lag, and is left out where a user has no right to it.
     with request_trace.optional_requests():
-        starts = lookup.list_offsets(admin, partitions, EARLIEST, {})
-        first_recent = lookup.list_offsets(admin, sorted(starts), now_ms - plan.STILL_MS, {})
+        starts = lookup.list_offsets(admin, sorted(oldest), EARLIEST, {})
+        old_ends = _old_ends(admin, {key: oldest[key] for key in starts}, ends, now_ms)
         places = [
             place
-            for place in places
-            if place.partition in first_recent
-            and place.offset >= starts[place.partition]
-            and (not place.members or plan.has_waited(place, first_recent[place.partition]))
+            for group in groups
+            for place in plan.standstills(group, ends, old_ends)
+            if place.partition in old_ends and place.offset >= starts[place.partition]
         ]
         places = sorted(places, key=lambda place: (not place.members, place.standing))[:MAX_PLACES]
         logs = _surroundings(admin, places, starts) if places else {}
@@ -45,6 +46,20 @@ def stuck_partitions(
         if stuck := plan.diagnose(place, logs[place.partition, place.offset], now_ms):
             by_group.setdefault(place.group, []).append(stuck)
     return {name: tuple(sorted(rows, key=lambda row: row.difference is None)) for name, rows in by_group.items()}
+
+
+def _old_ends(
+    admin: Admin, offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartition, int], now_ms: int
+) -> dict[TopicPartition, list[int]]:
+    """For each of AGES_MS, the end of the records that are so old. A partition's list stops at its offset."""
+    old_ends: dict[TopicPartition, list[int]] = {}
+    partitions = sorted(offsets)
+    for age_ms in plan.AGES_MS:
+        first_younger = lookup.list_offsets(admin, partitions, now_ms - age_ms, {})
+        for key, offset in first_younger.items():
+            old_ends.setdefault(key, []).append(ends[key] if offset < 0 else offset)
+        partitions = [key for key in first_younger if old_ends[key][-1] > offsets[key]]
+    return old_ends
 
 
 def _surroundings(

@@ -1,11 +1,12 @@
 """The endpoints of one cluster that answer from its last poll: JSON for the page, and metrics for Prometheus."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from starlette.datastructures import QueryParams
 from starlette.responses import PlainTextResponse, Response
 
+from kcli.client.model.groups import GroupLag
 from kcli.doctor.model import Snapshot
 from kcli.monitor import exporter, health_summary, json_output
 from kcli.monitor.audit_log import AuditLog
@@ -49,11 +50,10 @@ class Endpoints:
         status, state, history = self.poll_loop.status, self.poll_loop.current_state(), self.poll_loop.history
         alerting, doctor_result = self.poll_loop.alerting, self.poll_loop.doctor_loop.result
         lagging = [group for group in state.groups if group.lag or not group.is_complete][: json_output.OVERVIEW_GROUPS]
-        earlier = self._earlier_sample(state)
         return {
             **json_output.overview(state, doctor_result, self._cluster.cluster_options),
             "brokers": json_output.brokers(state),
-            "worst": [json_output.group_row(group, earlier) for group in lagging],
+            "worst": self._group_rows(lagging, state),
             "changes": json_output.changes(history.changes(state.poll.at_ms - HOUR) if history else ()),
             **self.findings(query),
             "outage": health_summary.outage(state.poll),
@@ -105,8 +105,15 @@ class Endpoints:
 
     def groups(self, query: QueryParams) -> Row:
         state = self.poll_loop.current_state()
-        earlier = self._earlier_sample(state)
-        return _page([json_output.group_row(group, earlier) for group in state.groups], "group", query)
+        return _page(self._group_rows(state.groups, state), "group", query)
+
+    def _group_rows(self, groups: Iterable[GroupLag], state: ClusterState) -> list[Row]:
+        earlier, cluster_options = self._earlier_sample(state), self._cluster.cluster_options
+        stuck = json_output.stuck_by_group(self.poll_loop.doctor_loop.snapshot)
+        return [
+            {**json_output.group_row(group, earlier), "stuckAt": json_output.stuck_rows(group, stuck, cluster_options)}
+            for group in groups
+        ]
 
     def group(self, query: QueryParams) -> Row:
         state, name = self.poll_loop.current_state(), query.get("name", "")
@@ -114,9 +121,10 @@ class Endpoints:
         if group is None:
             raise NotFound(f"There is no group {name}", did_you_mean(name, state.poll.groups))
         cluster_options = self._cluster.cluster_options
+        stuck = json_output.stuck_by_group(self.poll_loop.doctor_loop.snapshot)
         return {
             **json_output.group_details(group, state, self._earlier_sample(state), cluster_options),
-            "stuckAt": json_output.stuck_rows(group, self.poll_loop.doctor_loop.snapshot, cluster_options),
+            "stuckAt": json_output.stuck_rows(group, stuck, cluster_options),
         }
 
     def history(self, query: QueryParams) -> Row:

@@ -7,6 +7,7 @@ from kcli.doctor.model import NOTE, Finding
 from kcli.doctor.render import format_message
 from kcli.errors import few_of
 from kcli.monitor.state import ClusterState, Poll
+from kcli.report import printable
 from kcli.text.units import count_of
 
 
@@ -27,6 +28,9 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
         return f"{brokers_up}. The other checks are still running."
     if state.poll.failed:
         return f"{brokers_up}, but some requests failed."
+    if stuck := [f"'{printable(group.group)}'" for group in state.groups if group.is_stuck]:
+        groups = f"Groups {few_of(stuck)} do" if stuck[1:] else f"Group {stuck[0]} does"
+        return f"{brokers_up}, and all replicas are in sync. {groups} not catch up."
     if any(group.lag and group.rate_out is None for group in state.groups):
         return f"{brokers_up}, and all replicas are in sync."
     return f"{brokers_up}, all replicas are in sync, and all groups keep up."

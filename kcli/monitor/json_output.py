@@ -14,6 +14,7 @@ from kcli.command_line import unknown
 from kcli.doctor import render as doctor
 from kcli.doctor.model import Finding, Snapshot
 from kcli.errors import Failure
+from kcli.groups.plan.stuck import StuckPartition
 from kcli.groups.render import lag as lag_render
 from kcli.groups.render import stuck as stuck_render
 from kcli.monitor import health_summary, rates, samples, sentences, traffic
@@ -93,7 +94,7 @@ def finding_row(finding: Finding, cluster_options: Sequence[str]) -> Row:
 
 def page_finding(finding: Finding, cluster_options: Sequence[str]) -> Row:
     """A finding for the page, which marks the names in its message."""
-    message = doctor.format_message(finding.message, finding.facts, sentences.marked)
+    message = doctor.format_message(finding.message, finding.facts, sentences.marked, sentences.count)
     return {**finding_row(finding, cluster_options), "sentence": sentences.parts(message)}
 
 
@@ -316,14 +317,22 @@ def group_details(lag: GroupLag, state: ClusterState, earlier: Sample, cluster_o
     }
 
 
-def stuck_rows(lag: GroupLag, snapshot: Snapshot | None, cluster_options: Sequence[str]) -> list[Row]:
-    """Where the doctor has found a group stuck, unless it has moved since."""
-    places = {((row.topic, row.partition), row.committed) for row in lag.partitions or ()}
+def stuck_by_group(snapshot: Snapshot | None) -> dict[str, Sequence[StuckPartition]]:
+    """Where the doctor has found groups stuck. That a group has no members is shown by its state."""
+    groups = snapshot.groups or () if snapshot else ()
+    return {group.group: [stuck for stuck in group.stuck if not stuck.is_only_stopped] for group in groups}
+
+
+def stuck_rows(
+    lag: GroupLag, stuck_partitions: Mapping[str, Sequence[StuckPartition]], cluster_options: Sequence[str]
+) -> list[Row]:
+    """Those partitions of `stuck_by_group` in which this group has not moved since."""
+    found = stuck_partitions.get(lag.group, ())
+    committed = {(row.topic, row.partition): row.committed for row in lag.partitions or ()} if found else {}
     return [
-        stuck_render.data(stuck, cluster_options)
-        for group in (snapshot.groups or () if snapshot else ())
-        for stuck in group.stuck
-        if group.group == lag.group and (stuck.place.partition, stuck.place.offset) in places
+        stuck_render.data(stuck, cluster_options, sentences.count)
+        for stuck in found
+        if committed.get(stuck.place.partition) == stuck.place.offset
     ]
 
 

@@ -10,6 +10,11 @@ def marked(name: str) -> str:
     return f"{MARK}{printable(name)}{MARK}"
 
 
+def count(number: int) -> str:
+    """A number of things as the page's tables show it: 2,085."""
+    return f"{number:,}"
+
+
 def parts(sentence: str) -> list[str]:
     """The texts of a sentence and its names, in turn; it begins with a text, which may be empty."""
     return sentence.split(MARK)

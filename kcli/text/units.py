@@ -22,11 +22,8 @@ def format_duration(seconds: float, max_units: int = 2) -> str:
         count, rest = divmod(rest, size)
         if count or parts:
             parts.append(f"{count}{unit}")
-    # Not at the top: a list of topics starts without the tables.
-    from kcli.text.tables import is_on_terminal
-
     shown = parts[:max_units]
-    return " ".join(part for part in shown if part[0] != "0") if is_on_terminal() else " ".join(shown)
+    return " ".join(part for part in shown if part[0] != "0") if _is_on_terminal() else " ".join(shown)
 
 
 def count_of(number: int, noun: str) -> str:
@@ -34,6 +31,18 @@ def count_of(number: int, noun: str) -> str:
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
+def count_with_s(number: int, noun: str) -> str:
+    """As `count_of` on a terminal. Scripts get the same words for every number: "1 record(s)"."""
+    return count_of(number, noun) if _is_on_terminal() else f"{number} {noun}(s)"
+
+
 def format_bar(done: int, total: int, width: int) -> str:
     """A bar with `width` characters between its brackets: [###.......]."""
     return f"[{'#' * (width * done // max(total, 1)):.<{width}}]"
+
+
+def _is_on_terminal() -> bool:
+    # Not at the top: a list of topics starts without the tables.
+    from kcli.text.tables import is_on_terminal
+
+    return is_on_terminal()

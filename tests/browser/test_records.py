@@ -139,6 +139,15 @@ def test_matches_are_marked_in_values_and_in_headers(editor, cluster, topic: str
     editor.shows("header trace: a<B>(4711z")
 
 
+def test_json_values_have_colours_and_a_match_may_span_their_tokens(editor, cluster, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b'{"id": 7, "city": "Oslo: 1", "paid": true}'])
+    editor.go("records", name=topic, text='7, "ci')
+    expect(editor.main.locator("mark")).to_have_text(['7, "ci'])
+    expect(editor.main.locator(".json-name")).to_have_text(['"id"', 'ty"', '"paid"'])
+    expect(editor.main.locator(".json-string")).to_have_text(['"Oslo: 1"'])
+    expect(values(editor)).to_have_text(['{"id": 7, "city": "Oslo: 1", "paid": true}'])
+
+
 def test_dead_letters_are_listed_replayed_and_repaired(editor, cluster, topic: str) -> None:
     if not cluster.has_registry:
         pytest.skip("Apache Kafka has no schema registry")

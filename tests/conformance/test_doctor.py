@@ -39,7 +39,8 @@ def test_a_cluster_falls_ill_and_recovers(tmp_path: Path, broker_kind: type[Node
         cluster.nodes[2].kill()
         until(lambda: "brokers" in findings(ask, "brokers"), STARTED_S, "the cluster misses broker 2", SLOW_STEP_S)
         found = findings(ask)
-        assert {"offline", "brokers", "under-replicated", "replication"} <= {*found}
+        assert {"offline", "brokers", "replication"} <= {*found}
+        assert "safe-0" in found["brokers"]["facts"]["partitions"]
         assert found["offline"]["facts"] == {"partitions": ["alone-0"], "brokers": [2]}
 
         cluster.nodes[2].start()

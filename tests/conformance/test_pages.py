@@ -81,10 +81,9 @@ MACHINES: dict[str, dict[str, list[str]]] = {
     "one broker": {
         "docs/guides/dead-letters.md": [r"^2 from invoices: TimeoutException$", r"^Left out 2 letters replayed before"],
         "docs/guides/a-group-is-stuck.md": [
-            r"^Group 'tracking' stands still at offset 2 of shipments-1, .* is not JSON; ",
+            r"^Group 'tracking' has no members, and has stopped at offset 2 of shipments-1, .* is not JSON; ",
             r"^<parcel>4</parcel>$",
-            r"^  (kcli copy .* --create) --bootstrap-server [\s\S]*^\+ \1$",
-            r"^  (kcli consumer-groups .* --execute) --bootstrap-server [\s\S]*^\+ \1$",
+            r"^tracking +shipments +1 +3$",
         ],
         "docs/guides/copy.md": [r"^Source: 1000 records, checksum (\w{8})\nTarget: 1000 records, checksum \1$"],
         "docs/guides/looking-into-logs.md": [

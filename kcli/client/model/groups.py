@@ -138,7 +138,7 @@ class GroupLag(NamedTuple):
 
     members     the number of members; None: its coordinator did not report them
     partitions  None: its coordinator did not report the committed offsets
-    is_losing   whether it reads more slowly than records are written
+    is_losing   whether it reads more slowly than records are written, or is stuck in a partition
     """
 
     group: str
@@ -178,7 +178,7 @@ class GroupLag(NamedTuple):
             return None
         if self.lag == 0:
             return 0.0
-        if self.rate_in is None or self.rate_out is None or self.rate_out <= self.rate_in:
+        if self.is_losing or self.rate_in is None or self.rate_out is None or self.rate_out <= self.rate_in:
             return None
         return self.lag / (self.rate_out - self.rate_in)
 

@@ -15,6 +15,7 @@ from kcli.cluster.node_settings import CONTROLLER_OFFSET, HOST, NodeAddresses
 from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import ask
+from kcli.command_line.printing import terminal_columns
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
@@ -163,6 +164,7 @@ def up(
         is_default=contexts.leads_to(bootstrap) and admin_properties is None,
         admin_properties=admin_properties,
         registry_urls=[*node_settings.registry_urls(nodes).values()],
+        columns=terminal_columns(),
     )
     if cloned:  # the commands that follow would otherwise go to the source, unnoticed
         text += cluster_folder.other_target(bootstrap)

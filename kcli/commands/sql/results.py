@@ -46,8 +46,12 @@ def run_and_print(database: Database, statement: str, output: str) -> None:
 
 
 def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, ...]]]:
-    """The rows of a result whose columns are texts: at least one page, which may be empty."""
+    """The rows of a result whose columns are texts: at least one page, which may be empty.
+
+    DuckDB may return a few rows in several batches. They are joined, because a table's columns are aligned per page.
+    """
     batches, is_first = result.to_arrow_reader(PAGE_ROWS), True  # DuckDB's other ways compute all rows at once
+    page: list[tuple[str | None, ...]] = []
     while True:
         try:
             batch = next(batches, None)
@@ -55,7 +59,9 @@ def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, .
             raise (duckdb.Error if is_first else PartlyPrinted)(str(error)) from error
         if batch is None:
             break
-        yield list(zip(*(column.to_pylist() for column in batch.columns), strict=True))
-        is_first = False
-    if is_first:
-        yield []
+        page += zip(*(column.to_pylist() for column in batch.columns), strict=True)
+        if len(page) >= PAGE_ROWS:
+            yield page
+            page, is_first = [], False
+    if page or is_first:
+        yield page

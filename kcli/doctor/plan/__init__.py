@@ -137,6 +137,7 @@ def run_checks(snapshot: Snapshot, checks: Collection[str], named: Collection[st
     checks = [name for name in checks if name not in unfounded]
     findings = [finding for name in CHECKS if name in checks for finding in CHECKS[name].find(snapshot)]
     findings = [finding for finding in findings if not finding.is_tentative or finding.check in named]
+    findings = [finding for finding in findings if not (finding.is_effect_of_dead_broker and "brokers" in checks)]
     return tuple(sorted(findings, key=lambda finding: SEVERITIES.index(finding.severity)))
 
 

@@ -8,8 +8,10 @@ from kcli.client.model import TopicPartition
 from kcli.doctor.model import (
     CRITICAL,
     NOTE,
+    SEVERITIES,
     WARNING,
     ByteSize,
+    Count,
     Duration,
     Fact,
     Finding,
@@ -36,15 +38,17 @@ MAX_SOON_MS = 86_400_000
 def groups(snapshot: Snapshot) -> Iterator[Finding]:
     rebalancing = [group for group in snapshot.groups or () if _is_stuck_in_rebalance(group, snapshot)]
     yield from (_rebalancing_group(group, snapshot) for group in rebalancing[:MAX_GROUPS])
-    stuck = [group for group in snapshot.groups or () if group.stuck and group not in rebalancing]
-    stuck.sort(key=lambda group: not group.members)
-    yield from (_stuck_partition(row) for group in stuck[:MAX_GROUPS] for row in group.stuck[: stuck_text.MAX_SHOWN])
-    lagging = [group for group in snapshot.groups or () if group not in rebalancing and any(map(_is_old, group.unread))]
+    others = [group for group in snapshot.groups or () if group not in rebalancing]
+    stuck = sorted((group for group in others if _stuck_partitions(group)), key=lambda group: not group.members)
+    stuck = stuck[:MAX_GROUPS]
+    for group in stuck:
+        yield from _stuck_group(group, snapshot)
+    lagging = [group for group in others if group not in stuck and _is_lagging(group)]
     abandoned = [group.group for group in lagging if CONSOLE_CONSUMER.fullmatch(group.group) and not group.members]
     lagging = sorted((group for group in lagging if group.group not in abandoned), key=_by_age)
     yield from (_lagging_group(group, snapshot) for group in lagging[:MAX_GROUPS])
-    if others := [group.group for group in lagging[MAX_GROUPS:]]:
-        facts: dict[str, Fact] = {"count": len(others), "groups": names(others)}
+    if omitted := [group.group for group in lagging[MAX_GROUPS:]]:
+        facts: dict[str, Fact] = {"count": len(omitted), "groups": names(omitted)}
         yield Finding("groups", WARNING, "Another {count group} lag behind: {groups}.", facts, None, (("lag",),))
     if abandoned:
         options = [word for name in abandoned[:MAX_GROUPS] for word in ("--group", name)]
@@ -66,19 +70,35 @@ def _rebalancing_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
     return Finding("groups", WARNING, message, facts, advice, (_describe_members(group),))
 
 
+def _stuck_partitions(group: GroupProgress) -> list[StuckPartition]:
+    return [stuck for stuck in group.stuck if not stuck.is_only_stopped][: stuck_text.MAX_SHOWN]
+
+
+def _stuck_group(group: GroupProgress, snapshot: Snapshot) -> Iterator[Finding]:
+    """A finding for each record. If the group lags behind, these explain that, and are at least as serious."""
+    lag_severity = _lagging_group(group, snapshot).severity if _is_lagging(group) else None
+    for finding in map(_stuck_partition, _stuck_partitions(group)):
+        if lag_severity is None:
+            yield finding
+        else:
+            severity = min(finding.severity, lag_severity, key=SEVERITIES.index)
+            yield finding._replace(severity=severity, is_tentative=False)
+
+
 def _stuck_partition(stuck: StuckPartition) -> Finding:
-    """A stopped group, a long transaction or a guess is no alarm, and is shown only if the check is named."""
+    """A long transaction or a guess is no alarm, and is shown only if the check is named."""
     place, (topic, index) = stuck.place, stuck.place.partition
     facts: dict[str, Fact] = {
         "group": Name(place.group),
         "partition": Name(f"{topic}-{index}"),
         "offset": place.offset,
+        "lag": Count(place.lag),
         "cause": stuck_text.cause_name(stuck),
     }
     is_odd = stuck.is_certain and stuck.difference is not None
     is_alarm = is_odd or (place.members > 0 and place.is_proven and not stuck.is_blocked)
     severity = CRITICAL if is_odd and place.members else WARNING if is_alarm or stuck.is_blocked else NOTE
-    message = stuck_text.message(stuck, "{group}", "{partition}")
+    message = stuck_text.message(stuck, "{group}", "{partition}", "{lag}")
     return Finding("groups", severity, message, facts, *stuck_text.remedy(stuck), is_tentative=not is_alarm)
 
 
@@ -116,6 +136,10 @@ def _describe_members(group: GroupProgress) -> tuple[str, ...]:
 
 def _lag(group: GroupProgress) -> int:
     return sum(row.end - max(row.start, row.committed) for row in group.unread)
+
+
+def _is_lagging(group: GroupProgress) -> bool:
+    return any(map(_is_old, group.unread))
 
 
 def _is_old(row: UnreadPartition) -> bool:

@@ -44,18 +44,35 @@ def quorum(snapshot: Snapshot) -> Iterator[Finding]:
     if snapshot.quorum is None:
         return
     voters = snapshot.quorum.voters
-    clock = snapshot.controller_clock  # None before Kafka 3.3
-    late = late_voters(snapshot.quorum, LOST_VOTER_MS) if clock else []
-    if late:
-        tolerated = (len(voters) - 1) // 2 - len(late)  # more controllers that may fail before the majority is lost
-        message = "Down or lagging behind: {late controller}, of {voters}."
-        message += " If another one fails, nothing in the cluster can be changed any more." if tolerated < 1 else ""
+    if late := late_controllers(snapshot):
+        message = "Down or lagging behind: {late controller}, of {voters}." + quorum_risk(snapshot)
         advice = "Start them. To see how far each of them is:"
-        yield Finding("quorum", WARNING, message, {"late": late, "voters": len(voters)}, advice, DESCRIBE_QUORUM)
+        with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
+        yield Finding(
+            "quorum",
+            WARNING,
+            message,
+            {"late": late, "voters": len(voters)},
+            advice,
+            DESCRIBE_QUORUM,
+            is_effect_of_dead_broker={*late} <= with_replicas - snapshot.alive,
+        )
     elif len(voters) == 2:
         message = "There are two controllers: if one of them fails, nothing in the cluster can be changed any more."
         advice = "Three controllers survive the failure of one."
         yield Finding("quorum", NOTE, message, {"voters": 2}, advice, DESCRIBE_QUORUM)
+
+
+def late_controllers(snapshot: Snapshot) -> list[int]:
+    """The controllers that are down or lag behind. Before Kafka 3.3 there is no clock to tell."""
+    return late_voters(snapshot.quorum, LOST_VOTER_MS) if snapshot.quorum and snapshot.controller_clock else []
+
+
+def quorum_risk(snapshot: Snapshot) -> str:
+    """A sentence to append if the quorum does not survive the failure of one more controller."""
+    voters = len(snapshot.quorum.voters) if snapshot.quorum else 0
+    tolerated = (voters - 1) // 2 - len(late_controllers(snapshot))
+    return " If another one fails, nothing in the cluster can be changed any more." if tolerated < 1 else ""
 
 
 def _no_active_controller(snapshot: Snapshot) -> Finding:

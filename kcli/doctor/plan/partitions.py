@@ -112,12 +112,7 @@ def _usable_brokers(snapshot: Snapshot) -> frozenset[int]:
 
 def under_replicated(snapshot: Snapshot) -> Iterator[Finding]:
     """Replicas that are not in sync, by broker: dead brokers, and live ones that lag behind."""
-    out_of_sync: dict[int, list[TopicPartition]] = defaultdict(list)
-    for key, partition in _unhealthy(snapshot, plan.UNDER_REPLICATED):
-        has_leader = partition.leader is not None and partition.leader not in snapshot.unreachable  # else see `offline`
-        for broker in {*partition.replicas} - {*partition.isr} if has_leader else ():
-            out_of_sync[broker].append(key)
-    for broker, keys in sorted(out_of_sync.items()):
+    for broker, keys in sorted(out_of_sync(snapshot).items()):
         facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(keys), "count": len(keys)}
         if broker in _usable_brokers(snapshot):
             message = "Not in sync on broker {broker}: {partitions}."
@@ -130,7 +125,18 @@ def under_replicated(snapshot: Snapshot) -> Iterator[Finding]:
             state = "cut off" if is_cut_off else "out of reach" if broker in snapshot.alive else "not alive"
             message = f"Not in sync on broker {{broker}}, which is {state}: {{partitions}}."
             advice = "Repair the network to it." if is_cut_off else "Start it."
-            yield Finding("under-replicated", WARNING, message, facts, advice)
+            is_dead = broker not in snapshot.alive
+            yield Finding("under-replicated", WARNING, message, facts, advice, is_effect_of_dead_broker=is_dead)
+
+
+def out_of_sync(snapshot: Snapshot) -> dict[int, list[TopicPartition]]:
+    """For each broker, the partitions that have a leader, and in which its replica is not in sync."""
+    partitions: dict[int, list[TopicPartition]] = defaultdict(list)
+    for key, partition in _unhealthy(snapshot, plan.UNDER_REPLICATED):
+        has_leader = partition.leader is not None and partition.leader not in snapshot.unreachable  # else see `offline`
+        for broker in {*partition.replicas} - {*partition.isr} if has_leader else ():
+            partitions[broker].append(key)
+    return partitions
 
 
 def replication(snapshot: Snapshot) -> Iterator[Finding]:

@@ -18,7 +18,9 @@ from kcli.doctor.model import (
     Snapshot,
     Timestamp,
 )
-from kcli.doctor.plan.partitions import brokers_blocking_partitions
+from kcli.doctor.plan.controllers import late_controllers, quorum_risk
+from kcli.doctor.plan.naming import partition_names
+from kcli.doctor.plan.partitions import brokers_blocking_partitions, out_of_sync
 
 LOOPBACK = ("localhost", "127.", "::1", "0.0.0.0", "::")
 DAY_MS = 86_400_000
@@ -111,23 +113,38 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
         return
     registered = {broker.id for broker in snapshot.brokers}
     with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
-    blocking = brokers_blocking_partitions(snapshot)
+    blocking, unsynced = brokers_blocking_partitions(snapshot), out_of_sync(snapshot)
     for broker in sorted((registered | with_replicas) - snapshot.alive):
         severity = CRITICAL if broker in blocking else WARNING
         facts: dict[str, Fact] = {"broker": broker}
+        effects = ""
+        if broker in unsynced:
+            facts |= {"partitions": partition_names(unsynced[broker]), "count": len(unsynced[broker])}
+            effects += " It is out of sync in {count partition}."
+        if broker in with_replicas and broker in late_controllers(snapshot):
+            effects += " It is a controller, too." + quorum_risk(snapshot)
         if broker in snapshot.cut_off:
             facts["others"] = sorted(snapshot.reachable)
             message = "Broker {broker} is cut off from {others broker}: it answers here, but for them it is dead."
             advice = "Repair the network between them. If the broker has just been started, wait a moment."
-            yield Finding("brokers", severity, message, facts, advice)
+            yield Finding("brokers", severity, message + effects, facts, advice)
         elif broker in with_replicas:
             message = "Broker {broker} is not alive, and has replicas."
-            advice = "Start it. If it is lost for good, move its replicas to other brokers:"
-            yield Finding("brokers", severity, message, facts, advice, (("reassign", "drain", str(broker)),))
+            yield Finding("brokers", severity, message + effects, facts, *_dead_broker_remedy(broker, snapshot))
         else:
             message = "Broker {broker} is registered, but not alive; it has no replicas."
             command = ("cluster", "unregister", "--id", str(broker))
             yield Finding("brokers", NOTE, message, facts, "Start it, or remove it from the cluster:", (command,))
+
+
+def _dead_broker_remedy(broker: int, snapshot: Snapshot) -> tuple[str, tuple[tuple[str, ...], ...]]:
+    """The advice and its commands. The first one is harmless, since that is the one that gets pasted."""
+    if broker in snapshot.start_commands:
+        return "Start it:", (snapshot.start_commands[broker],)
+    advice = "Start it. The first command shows what is affected. Only if the broker is permanently lost, the second "
+    advice += "plans to move its replicas:"
+    affected = ("topics", "describe", "--under-replicated-partitions", "--unavailable-partitions")
+    return advice, (affected, ("reassign", "drain", str(broker)))
 
 
 def versions(snapshot: Snapshot) -> Iterator[Finding]:

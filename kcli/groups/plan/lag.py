@@ -11,6 +11,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag, PartitionLag
 from kcli.errors import Refused
 from kcli.groups.plan.unread_records import KnownLog, count_unread, is_plausible
+from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
 
 COMMIT_INTERVAL_MS = 5_000  # the default of consumers: what they have read since is not visible
@@ -158,7 +159,9 @@ def exceeded_limits(lags: Sequence[GroupLag], max_lag: int | None, max_seconds: 
     for group in lags:
         if max_lag is not None and (group.lag or 0) > max_lag:
             at_least = "" if group.is_complete else "at least "
-            lines.append(f"{group.group} is {at_least}{group.lag} record(s) behind, more than {max_lag}")
+            lines.append(
+                f"{group.group} is {at_least}{count_with_s(group.lag or 0, 'record')} behind, more than {max_lag}"
+            )
         if max_seconds is not None and (group.lag_ms or 0) > max_seconds * 1000:
             lines.append(f"{group.group} is {(group.lag_ms or 0) / 1000:.15g} s behind, more than {max_seconds:g} s")
     return tuple(lines)

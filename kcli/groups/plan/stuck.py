@@ -14,6 +14,8 @@ from kcli.groups.plan.lag import COMMIT_INTERVAL_MS
 
 # A consumer that works has committed in this time.
 STILL_MS = 2 * COMMIT_INTERVAL_MS
+# How long the first unread record of a partition has waited is measured in these steps: 10 s, 40 s, and so on.
+AGES_MS = tuple(STILL_MS * 4**step for step in range(8))
 # A record is compared with so many on each side.
 NEIGHBOURS = 10
 # A consumer that commits after each poll stands some records before the one at which it fails.
@@ -62,7 +64,7 @@ class Standstill(NamedTuple):
     """A partition with unread records in which a group has not been seen to move.
 
     watched_ms  for how long the offset has been seen to stay the same
-    ahead       the number of its other partitions in which the group has moved, or has read everything
+    ahead       the number of its other partitions in which the group has moved, keeps up, or is far less behind
     standing    the number of its other partitions that are like this one
     """
 
@@ -76,9 +78,18 @@ class Standstill(NamedTuple):
     standing: int
 
     @property
+    def lag(self) -> int:
+        return self.end - self.offset
+
+    @property
     def is_proven(self) -> bool:
         """Whether a commit would have been seen if the group worked on this partition."""
         return not self.members or self.watched_ms >= STILL_MS
+
+    @property
+    def is_singled_out(self) -> bool:
+        """Whether the group is not as far behind in all its partitions, as one is that catches up."""
+        return self.ahead > 0 or not self.standing
 
     @property
     def stands_out(self) -> bool:
@@ -131,37 +142,59 @@ class StuckPartition(NamedTuple):
     problem: str | None = None
 
     @property
+    def is_only_stopped(self) -> bool:
+        """Whether nothing is known but that the group has no members."""
+        return not self.place.members and self.difference is None and not self.is_blocked
+
+    @property
     def is_certain(self) -> bool:
         """Whether the group stands still. Otherwise it may only be between two commits."""
-        is_odd = self.difference is not None and self.skipped == 1
+        is_odd = self.difference is not None and self.skipped == 1 and self.place.is_singled_out
         return self.place.is_proven or is_odd or self.is_blocked
 
 
-def standstills(offsets: GroupOffsets, ends: Mapping[TopicPartition, int]) -> list[Standstill]:
-    """The places of a group that are worth a look, the one with most unread records first."""
-    committed = {key: offset for key, offset in offsets.committed.items() if ends.get(key)}
-    standing = [key for key, offset in committed.items() if ends[key] > offset == offsets.earlier.get(key, offset)]
-    places = [
-        Standstill(
-            offsets.group,
-            offsets.members,
-            key,
-            committed[key],
-            ends[key],
-            offsets.watched_ms if key in offsets.earlier else 0,
-            len(committed) - len(standing),
-            len(standing) - 1,
+def unmoved_offsets(offsets: GroupOffsets, ends: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
+    """The committed offsets of a group that have unread records, and have not been seen to change."""
+    return {
+        key: offset
+        for key, offset in offsets.committed.items()
+        if ends.get(key, 0) > offset == offsets.earlier.get(key, offset)
+    }
+
+
+def standstills(
+    offsets: GroupOffsets, ends: Mapping[TopicPartition, int], old_ends: Mapping[TopicPartition, Sequence[int]]
+) -> list[Standstill]:
+    """The places of a group that are worth a look, the one with most unread records first.
+
+    While producers write, every partition has a few unread records. So partitions are compared by how long those have
+    waited: the group is ahead where they are recent, or at least two of AGES_MS younger.
+
+    old_ends  for each of AGES_MS, the offset before which the records of a partition are at least so old
+    """
+    partition_count = sum(bool(ends.get(key)) for key in offsets.committed)
+    unmoved = unmoved_offsets(offsets, ends)
+    ages = {key: sum(offset < end for end in old_ends.get(key, ())) for key, offset in unmoved.items()}
+    # A group without members does not keep up with recent records either.
+    standing = {key: age for key, age in ages.items() if age or not offsets.members}
+    partitions_by_age = Counter(standing.values())
+    places = []
+    for key, age in standing.items():
+        alike = sum(count for other, count in partitions_by_age.items() if other >= age - 1 or not offsets.members)
+        watched_ms = offsets.watched_ms if key in offsets.earlier else 0
+        places.append(
+            Standstill(
+                offsets.group,
+                offsets.members,
+                key,
+                offset=unmoved[key],
+                end=ends[key],
+                watched_ms=watched_ms,
+                ahead=partition_count - alike,
+                standing=alike - 1,
+            )
         )
-        for key in standing
-    ]
-    # A group that is catching up everywhere looks the same between two commits.
-    worth_a_look = (place for place in places if place.is_proven or place.ahead or not place.standing)
-    return sorted(worth_a_look, key=lambda place: (place.offset - place.end, place.partition))
-
-
-def has_waited(place: Standstill, first_recent: int) -> bool:
-    """Whether the first unread record is older than STILL_MS, given the first offset that is not; -1: there is none."""
-    return first_recent < 0 or first_recent > place.offset
+    return sorted(places, key=lambda place: (-place.lag, place.partition))
 
 
 def diagnose(place: Standstill, log: Surroundings, now_ms: int) -> StuckPartition | None:
@@ -169,7 +202,7 @@ def diagnose(place: Standstill, log: Surroundings, now_ms: int) -> StuckPartitio
     records = log.records or ()
     unread = [record for record in records if place.offset <= record.offset < place.end]
     # The marker at the end of a transaction has an offset, too, which consumers need not commit.
-    if not unread and (log.records is not None or place.end - place.offset == 1):
+    if not unread and (log.records is not None or place.lag == 1):
         return None
     if unread and place.members and now_ms - unread[0].timestamp_ms < STILL_MS:
         return None

@@ -14,7 +14,7 @@ from kcli.command_line.unknown import Failed
 from kcli.text.tables import GAP, column_widths, table_lines
 from kcli.text.units import format_duration
 
-MISSING = "-"
+MISSING, NEVER = "-", "never"
 SINCE = "UNREAD SINCE"
 LEFT_ALIGNED = frozenset({"GROUP", "STATE", "TOPIC"})
 NAME_COLUMNS = ("GROUP", "TOPIC")
@@ -46,7 +46,7 @@ def groups(lags: Sequence[GroupLag], window: Window | None = None) -> str:
     rows: Rows = [("GROUP", "STATE", "MEMBERS", "LAG", "BEHIND", "IN/S", "OUT/S", "CATCH-UP")]
     for lag in lags:
         members = MISSING if lag.members is None else str(lag.members)
-        catch_up = "never" if lag.is_stuck else "keeps up" if lag.keeps_up else _duration(lag.catch_up_s)
+        catch_up = NEVER if lag.is_stuck else "keeps up" if lag.keeps_up else _duration(lag.catch_up_s)
         rates = (rate(lag.rate_in), rate(lag.rate_out))
         rows.append((lag.group, lag.state, members, _group_lag(lag), _milliseconds(lag.lag_ms), *rates, catch_up))
     return _table(rows, window)

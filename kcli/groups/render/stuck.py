@@ -1,6 +1,6 @@
 """Why a group is stuck, and the commands that help: the same words for kcli lag, kcli doctor and the monitor."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from kcli.groups.plan.stuck import MISSING, NO_SCHEMA, NOT_JSON, SIZE, STILL_MS, Difference, StuckPartition
 from kcli.report import printable
@@ -13,14 +13,17 @@ MAX_SHOWN = 3  # partitions of a group
 ASIDE_SUFFIX, MAX_TOPIC_LENGTH = "-skipped", 249
 
 
-def message(stuck: StuckPartition, group: str, partition: str) -> str:
-    """Where the group stands and what is there, with these words for the group and the partition."""
+def message(stuck: StuckPartition, group: str, partition: str, lag: str) -> str:
+    """Where the group stands and what is there, with these words for the group, the partition and its lag."""
     place = stuck.place
-    verb = "stands still" if stuck.is_certain else "may be stuck"
-    text = f"Group {group} {verb} at offset {place.offset} of {partition}, with a lag of {place.end - place.offset}"
-    if place.ahead:
+    if place.members:
+        verb = "stands still" if stuck.is_certain else "may be stuck"
+    else:
+        verb = "has no members, and has stopped"
+    text = f"Group {group} {verb} at offset {place.offset} of {partition}, with a lag of {lag}"
+    if place.ahead and place.members:
         text += f", while it has moved on in {count_of(place.ahead, 'other partition')}"
-    return f"{text}. {_cause(stuck)}"
+    return f"{text}." if stuck.is_only_stopped else f"{text}. {_cause(stuck)}"
 
 
 def _cause(stuck: StuckPartition) -> str:
@@ -59,9 +62,14 @@ def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
             ("lag", "--group", place.group, "--interval", f"{STILL_MS // 1000}"),
         )
     offset = stuck.record.offset if stuck.record else place.offset
+    show = ("console-consumer", *partition, "--offset", str(offset), "--max-messages", "1")
     if stuck.difference and stuck.difference.is_lasting:
-        show = ("console-consumer", *partition, "--offset", str(offset), "--max-messages", "1")
         return "Its consumers have to learn to read such records. To see this one:", (show,)
+    # Without consumers nothing shows that they fail at this record. It may be the one after a skip.
+    if stuck.is_only_stopped:
+        return "Start its consumers.", ()
+    if not place.members:
+        return "Start its consumers, and see in their logs whether they fail at this record. To see it:", (show,)
     aside = topic[: MAX_TOPIC_LENGTH - len(ASIDE_SUFFIX)] + ASIDE_SUFFIX
     offsets = ("--from-offset", str(place.offset), "--until-offset", str(offset + 1))
     # The group may have read a record of an aborted transaction.
@@ -74,7 +82,7 @@ def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
 
 def _skipping_advice(stuck: StuckPartition) -> str:
     records = "it" if stuck.skipped == 1 else f"the {stuck.skipped} records up to it"
-    steps = f"copy {records} aside, {'stop the consumers, ' if stuck.place.members else ''}and skip"
+    steps = f"copy {records} aside, stop the consumers, and skip"
     steps += " it" if stuck.skipped == 1 else " them"
     who = ", as a user who may read the topic" if stuck.record is None else ""
     return f"If the logs of its consumers show that they fail at this record, {steps}{who}:"
@@ -92,7 +100,9 @@ def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], c
     return "\n".join(lines)
 
 
-def data(stuck: StuckPartition, cluster_options: Sequence[str]) -> dict[str, object]:
+def data(
+    stuck: StuckPartition, cluster_options: Sequence[str], format_count: Callable[[int], str] = str
+) -> dict[str, object]:
     """For --output json, under schemas/output/lag.schema.json, and for the page."""
     (topic, index), (advice, commands) = stuck.place.partition, remedy(stuck)
     return {
@@ -103,7 +113,7 @@ def data(stuck: StuckPartition, cluster_options: Sequence[str]) -> dict[str, obj
         "recordOffset": stuck.record.offset if stuck.record else None,
         "isCertain": stuck.is_certain,
         "cause": cause_name(stuck),
-        "message": _named_message(stuck),
+        "message": _named_message(stuck, format_count),
         "advice": advice,
         "lines": [line(words, cluster_options) for words in commands],
     }
@@ -116,6 +126,6 @@ def cause_name(stuck: StuckPartition) -> str:
     return stuck.difference.kind if stuck.difference else "unreadable" if stuck.record is None else "none"
 
 
-def _named_message(stuck: StuckPartition) -> str:
+def _named_message(stuck: StuckPartition, format_count: Callable[[int], str] = str) -> str:
     topic, index = stuck.place.partition
-    return message(stuck, f"'{printable(stuck.place.group)}'", f"{topic}-{index}")
+    return message(stuck, f"'{printable(stuck.place.group)}'", f"{topic}-{index}", format_count(stuck.place.lag))

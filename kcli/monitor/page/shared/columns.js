@@ -15,8 +15,13 @@ export const catchUpTime = (row) => {
   return row.keepsUp ? "keeps up" : formatDuration(row.catchUpSeconds);
 };
 
+function stuckBadge({ stuckAt = [] }) {
+  if (!stuckAt.length) return null;
+  return [" ", stuckAt.some((partition) => partition.isCertain) ? badge("critical", "stuck") : badge("warning", "may be stuck")];
+}
+
 export const GROUP_COLUMNS = [
-  { title: "Group", field: "group", cell: (row) => link("group", row.group) },
+  { title: "Group", field: "group", cell: (row) => [link("group", row.group), stuckBadge(row)] },
   { title: "State", field: "state", wide: true },
   numberColumn("Members", "members", formatCount, WIDE),
   { title: "Lag", field: "lag", cell: lagText, number: true, about: "Records that it has not read yet" },

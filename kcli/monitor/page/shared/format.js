@@ -5,10 +5,13 @@ const BYTE_UNITS = ["B", "kB", "MB", "GB", "TB", "PB"];
 const TIME_UNITS = [[86400, "d"], [3600, "h"], [60, "m"], [1, "s"]];
 const NUMBERS = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const TYPED_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?([-+]\d\d:\d\d)?)?$/;
+const INFORMAL_TIME = /^(?:today|yesterday|(?:today |yesterday )?\d\d?:\d\d(?::\d\d)?)$/i;
 
 const ifKnown = (value, format) => (value === null || value === undefined ? UNKNOWN : format(value));
 
 export const formatCount = (value) => ifKnown(value, NUMBERS.format);
+// Offsets are typed into commands, so they have no separators.
+export const formatOffset = (value) => ifKnown(value, String);
 export const countOf = (count, noun) => `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 export const formatRate = (value) => ifKnown(value, (rate) => (rate > 0 && rate < 100 ? rate.toFixed(1) : formatCount(rate)));
 export const perSecond = (value) => ifKnown(value, (rate) => `${formatRate(rate)} /s`);
@@ -46,6 +49,7 @@ export const formatDuration = (seconds) =>
 
 // The page shows local times, and kcli reads a time without a zone as UTC: so a typed time gets the browser's zone.
 export function withZone(text) {
+  if (INFORMAL_TIME.test(text.trim())) return `${text.trim()}${text.includes(":") ? "" : " 00:00"}${zoneOf(Date.now())}`;
   const [, date, time = "00:00", zone = zoneOf(`${date}T${time}`)] = TYPED_TIME.exec(text.trim()) ?? [];
   return date && zone ? `${date}T${time}${zone}` : text;
 }

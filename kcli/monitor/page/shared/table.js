@@ -23,9 +23,10 @@ export class Table {
   // endpoint  the monitor filters, sorts and pages the rows, because there may be very many
   // selection a function that returns more parameters for the endpoint
   // actions   buttons beside the filter
+  // sortedBy  the field whose largest values come first, until the user chooses another order
   // stacked   on small screens the first column gets a line of its own
-  constructor(title, columns, { id = "", empty = "None.", pageSize = 20, endpoint = null, selection = () => ({}), actions = [], stacked = false } = {}) {
-    Object.assign(this, { title, columns, id, empty, endpoint, selection, rows: null, pageSize: endpoint ? SERVER_PAGE_SIZE : pageSize });
+  constructor(title, columns, { id = "", empty = "None.", pageSize = 20, endpoint = null, selection = () => ({}), actions = [], sortedBy = "", stacked = false } = {}) {
+    Object.assign(this, { title, columns, id, empty, endpoint, selection, sortedBy, rows: null, pageSize: endpoint ? SERVER_PAGE_SIZE : pageSize });
     const label = `Filter ${title.toLowerCase()}`;
     this.filter = el("input", { type: "search", value: this.query.find, placeholder: "Filter", "aria-label": label, hidden: !endpoint });
     this.filter.oninput = () => this.change({ find: this.filter.value, from: "" });
@@ -38,7 +39,8 @@ export class Table {
 
   get query() {
     const value = (name) => parameter(this.parameterName(name));
-    return { find: value("find"), sort: value("sort"), down: value("down") === "true", from: Math.max(0, parseInt(value("from")) || 0) };
+    const order = value("sort") ? { sort: value("sort"), down: value("down") === "true" } : { sort: this.sortedBy, down: Boolean(this.sortedBy) };
+    return { find: value("find"), ...order, from: Math.max(0, parseInt(value("from")) || 0) };
   }
 
   parameterName(name) {

@@ -5,7 +5,7 @@ import { chartRow } from "../shared/charts.js";
 import { catchUpTime, lagText } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { choicesOf } from "../shared/form.js";
-import { countOf, formatCount, formatDuration, formatTime, perSecond } from "../shared/format.js";
+import { countOf, formatCount, formatDuration, formatOffset, formatTime, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { commandLine, heading, link, note, terminalLines, tile } from "../shared/widgets.js";
@@ -40,8 +40,8 @@ const stuckPartitions = (rows) => [
 const PARTITION_COLUMNS = [
   { title: "Topic", field: "topic", cell: (row) => link("topic", row.topic) },
   numberColumn("Partition", "partition", String),
-  numberColumn("Committed", "committedOffset", formatCount, { wide: true }),
-  numberColumn("End", "logEndOffset", formatCount, { wide: true }),
+  numberColumn("Committed", "committedOffset", formatOffset, { wide: true }),
+  numberColumn("End", "logEndOffset", formatOffset, { wide: true }),
   numberColumn("Lag", "lag"),
   numberColumn("Behind", "lagSeconds", formatDuration, { wide: true }),
   actionColumn((row) => row.lag > 0 && unreadLink(row)),
@@ -90,7 +90,7 @@ export function group(root) {
   let delays = [];
   const [summary, stuck, commands] = [el("div", { class: "tiles" }), el("div"), el("div")];
   const charts = chartRow("group", name, CHARTS);
-  const partitions = new Table("Partitions", PARTITION_COLUMNS, { id: "partitions", empty: "It has committed no offsets." });
+  const partitions = new Table("Partitions", PARTITION_COLUMNS, { id: "partitions", sortedBy: "lag", empty: "It has committed no offsets." });
   const members = new Table("Members", MEMBER_COLUMNS, { id: "members", empty: "It has no members." });
   const buttons = [changeButton("Reset offsets", () => reset(name, details)), changeButton("Delete group", () => deletion(name), { class: "danger" })];
   root.append(heading(name, buttons), summary, stuck, charts.root, partitions.root, members.root, commands);

@@ -88,3 +88,13 @@ def test_endpoints_of_brokers_have_a_state() -> None:
 def test_a_command_with_a_long_folder_stays_on_one_line() -> None:
     advice = f"End the faults with: kcli cluster fault --clear --dir /tmp/{'long-name/' * 5}\n"
     assert advice in status_text.status(ROWS, "/c", "localhost:9092", advice)
+
+
+def test_an_export_that_is_too_long_for_the_terminal_breaks_between_addresses() -> None:
+    bootstrap = ",".join(f"localhost:{port}" for port in range(21000, 21005))
+    text = status_text.up("/c", bootstrap, "Up.", dir_option="", is_default=False, columns=80)
+    assert text.splitlines()[2:5] == [
+        "  use it",
+        "  export KCLI_BOOTSTRAP_SERVER=localhost:21000,localhost:21001,localhost:21002,\\",
+        "localhost:21003,localhost:21004",
+    ]

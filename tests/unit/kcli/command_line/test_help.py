@@ -26,7 +26,8 @@ def words_of(text: str) -> set[str]:
 def test_the_programs_help_fits_a_screen_and_names_every_command(tmp_path: Path) -> None:
     out, err, code = run(["--help"], None, tmp_path)
     assert (err, code) == ("", 0)
-    assert len(out.splitlines()) <= 24
+    assert len(out.splitlines()) <= 23  # the prompt takes the last line
+    assert "clone" in words_of(out)
     assert max(map(len, out.splitlines())) <= 80
     assert {conventions.ALIASES.get(word, word) for word in words_of(out)} >= set(cli.COMMANDS)
 
@@ -52,6 +53,12 @@ def test_a_commands_help_begins_with_examples_and_has_the_connection_in_one_line
         "Connection: -b/--bootstrap-server, --context, --command-config",
         "--help-all describes all options.",
     ]
+
+
+def test_on_a_terminal_that_is_too_short_the_examples_come_last(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("LINES", "24")
+    assert "Examples:" in run(["consume", "--help"], None, tmp_path, columns=80)[0].splitlines()[-23:]
+    assert run(["undo", "--help"], None, tmp_path, columns=80) == run(["undo", "--help"], None, tmp_path)
 
 
 def test_every_command_has_examples_and_describes_its_options() -> None:

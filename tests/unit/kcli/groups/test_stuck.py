@@ -2,13 +2,15 @@
 
 import json
 import shlex
+import time
+from contextlib import closing, contextmanager
 
+import confluent_kafka
 import pytest
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
-from kcli.client.model.groups import CommittedOffset
-from kcli.doctor.model import GroupProgress, Snapshot
+from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan import run_checks
 from kcli.files import documents
 from kcli.groups.plan.stuck import (
@@ -25,7 +27,9 @@ from kcli.groups.plan.stuck import (
     standstills,
 )
 from kcli.groups.render import stuck as render
+from tests.support.waiting import until
 
+SECONDS = 60
 NOW_MS = 1_800_000_000_000
 AVRO = SchemaId(2)
 PLACE = Standstill("billing", 1, ("orders", 4), 20, 40, watched_ms=1000, ahead=5, standing=0)
@@ -41,7 +45,7 @@ def log(changes=(), usual=AVRO, age_ms=60_000):
 
 def explained(place, surroundings):
     stuck = diagnose(place, surroundings, NOW_MS)
-    return stuck and render.message(stuck, "G", "P").removeprefix(STANDS)
+    return stuck and render.message(stuck, "G", "P", "20").removeprefix(STANDS)
 
 
 def commands(place, surroundings):
@@ -116,16 +120,69 @@ def test_the_doctor_raises_an_alarm_only_for_what_it_has_seen():
 
     assert severities(PLACE, log({20: {"value": JSON}})) == ["critical"]
     assert severities(WATCHED, log()) == ["warning"]
-    for guess in (PLACE, PLACE._replace(members=0)):
-        assert (severities(guess, log()), severities(guess, log(), ["groups"])) == ([], ["note"])
+    assert (severities(PLACE, log()), severities(PLACE, log(), ["groups"])) == ([], ["note"])
+    assert severities(PLACE._replace(members=0), log(), ["groups"]) == []
+
+
+def test_a_group_that_is_stuck_and_lags_behind_gets_one_finding():
+    unread = UnreadPartition("orders", 4, 20, 0, 40, is_old=True, since_ms=NOW_MS - 3_600_000)
+    for surroundings, severity in ((log({20: {"value": JSON}}), "critical"), (log(), "warning")):
+        group = GroupProgress("billing", "Stable", 1, unread=(unread,), stuck=(diagnose(PLACE, surroundings, NOW_MS),))
+        findings = run_checks(Snapshot(NOW_MS, groups=(group,)), ["groups"])
+        assert [(finding.severity, finding.facts["offset"]) for finding in findings] == [(severity, 20)]
+
+
+def test_a_group_without_members_is_never_told_to_skip_a_record():
+    stopped = PLACE._replace(members=0)
+    assert explained(stopped, log()) == "Group G has no members, and has stopped at offset 20 of P, with a lag of 20."
+    assert render.remedy(diagnose(stopped, log(), NOW_MS)) == ("Start its consumers.", ())
+    assert commands(stopped, log({20: {"value": JSON}})) == [
+        "console-consumer --topic orders --partition 4 --offset 20 --max-messages 1"
+    ]
+
+
+def test_an_odd_record_is_only_a_suspicion_while_the_group_is_as_far_behind_everywhere():
+    everywhere = PLACE._replace(ahead=0, standing=5)
+    assert explained(everywhere, log()) is None
+    assert commands(everywhere, log({20: {"value": JSON}})) == ["lag --group billing --interval 10"]
 
 
 def test_only_partitions_that_have_not_moved_are_examined():
     keys = [("orders", index) for index in range(4)]
     ends, committed = dict(zip(keys, (9, 9, 9, 0), strict=True)), dict(zip(keys, (9, 5, 5, 0), strict=True))
     offsets = GroupOffsets("billing", 1, committed, committed | {keys[1]: 4}, 1000)
-    assert standstills(offsets, ends) == [Standstill("billing", 1, keys[2], 5, 9, 1000, ahead=2, standing=0)]
-    assert standstills(GroupOffsets("billing", 1, dict.fromkeys(keys, 0)), ends) == []
+    assert standstills(offsets, ends, dict.fromkeys(keys, (9,))) == [
+        Standstill("billing", 1, keys[2], 5, 9, 1000, ahead=2, standing=0)
+    ]
+
+
+def test_while_producers_write_partitions_are_compared_by_the_age_of_their_unread_records():
+    fresh, slow, stuck = keys = [("orders", index) for index in range(3)]
+    offsets = GroupOffsets("billing", 1, dict.fromkeys(keys, 5))
+    old_ends = {fresh: (3,), slow: (8, 4), stuck: (9, 9, 9, 9, 0)}
+    places = standstills(offsets, dict.fromkeys(keys, 10), old_ends)
+    assert [(place.partition, place.ahead, place.stands_out) for place in places] == [
+        (slow, 1, False),
+        (stuck, 2, True),
+    ]
+
+
+@contextmanager
+def live_group(bootstrap, group, topic, values, stuck_at):
+    """A group with a member. It is stuck among these old values in partition 0, and just behind in 1."""
+    producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap})
+    for value in values:
+        producer.produce(topic, value, partition=0, timestamp=time.time_ns() // 1_000_000 - 3_600_000)
+    for _ in range(5):
+        producer.produce(topic, values[0], partition=1)
+    assert producer.flush(SECONDS) == 0
+    configs = {"bootstrap.servers": bootstrap, "group.id": group, "enable.auto.commit": False}
+    with closing(confluent_kafka.Consumer(configs)) as consumer:
+        consumer.subscribe([topic])
+        until(lambda: consumer.poll(0.05) or consumer.assignment(), SECONDS, "an assignment")
+        offsets = [confluent_kafka.TopicPartition(topic, 0, stuck_at), confluent_kafka.TopicPartition(topic, 1, 2)]
+        consumer.commit(offsets=offsets, asynchronous=False)
+        yield
 
 
 @pytest.mark.parametrize(
@@ -141,18 +198,21 @@ def test_the_printed_lines_copy_the_record_and_skip_it(cause, value, broker, cal
         assert result.returncode == code, result
         return result
 
-    usual = b"\0\0\0\0\2order\n"
-    kcli("produce", topic, *cluster, "--batch-size", "100", stdin=usual * 30 + value + b"\n" + usual * 30)
-    with admin_client.connect(Connection((("127.0.0.1", broker.port),), {})) as admin:
-        admin.alter_group_offsets(group, {(topic, 0): CommittedOffset(30)})
+    usual = b"\0\0\0\0\2order"
+    kcli("topics", "create", topic, "--partitions", "2", *cluster)
+    with live_group(broker.bootstrap, group, topic, [*[usual] * 30, value, *[usual] * 30], stuck_at=30):
         report = json.loads(kcli("lag", group, "--interval", "0", "--json", *cluster).stdout)
         documents.check(report, "output/lag", "the output")
         (stuck,) = report["stuck"]
-        assert (stuck["cause"], stuck["recordOffset"]) == (cause, 30)
-        printed = kcli("lag", group, "--interval", "0", *cluster).stderr.decode().splitlines()
+        assert (stuck["cause"], stuck["recordOffset"], stuck["isCertain"]) == (cause, 30, True)
+        result = kcli("lag", group, "--interval", "0", *cluster)
+        assert result.stdout.endswith(b" never\n")
+        printed = result.stderr.decode().splitlines()
         assert printed == ["", stuck["message"], stuck["advice"], *(f"  {line}" for line in stuck["lines"])]
-        for line in stuck["lines"]:
-            kcli(*shlex.split(line)[1:])
+    for line in stuck["lines"]:
+        kcli(*shlex.split(line)[1:])
+    with admin_client.connect(Connection((("127.0.0.1", broker.port),), {})) as admin:
         assert admin.list_group_offsets([group])[group][topic, 0].offset == 31
+    assert b"skip" not in kcli("lag", group, "--interval", "0", *cluster).stderr
     copies = kcli("consume", f"{topic}-skipped", "--from-beginning", "--until", "latest", *cluster)
     assert copies.stdout == value + b"\n"

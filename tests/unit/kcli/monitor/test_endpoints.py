@@ -341,12 +341,14 @@ def test_a_mark_is_shown_and_guards_the_forms(level, typed, status, endpoints, p
 
 
 def test_a_group_is_shown_as_stuck_until_it_moves(script: Script, poll_loop: PollLoop, fetch) -> None:
-    script("group app Classic consumer Empty\ncommit app orders 0 13\ncommit app orders 1 5")
+    script("group app Classic consumer Stable\nmember app m-1 orders:0,1")
+    script("commit app orders 0 13\ncommit app orders 1 5")
     poll_loop.run_once()
     poll_loop.doctor_loop.run_once()
     (stuck,) = fetch("/api/group?name=app").data["stuckAt"]
     assert (stuck["partition"], stuck["recordOffset"]) == (0, 13)
-    assert stuck["lines"][1].endswith("--topic orders:0 --to-offset 14 --execute --context x")
+    assert stuck["lines"] == ["kcli lag --group app --interval 10 --context x"]
+    assert {row["group"]: row["stuckAt"] for row in fetch("/api/groups").data["rows"]}["app"] == [stuck]
     script("commit app orders 0 14")
     poll_loop.run_once()
     assert fetch("/api/group?name=app").data["stuckAt"] == []

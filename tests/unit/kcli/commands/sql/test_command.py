@@ -69,6 +69,11 @@ def test_fields_of_json_are_columns(sql):
     assert err.startswith("Reading 3000 records, ")
 
 
+def test_rows_that_arrive_in_several_batches_are_aligned_alike(sql):
+    out, _, _ = sql("SELECT 'a long name' AS name, 1 AS n UNION ALL SELECT 'b', 2")
+    assert out == "name           n\na long name    1\nb              2\n"
+
+
 def test_one_record_is_found_without_reading_others(sql):
     out, err, _ = sql("SELECT * FROM orders.created WHERE partition = 1 AND offset = 2", "--output", "json")
     assert json.loads(out) == {

@@ -123,6 +123,28 @@ def test_a_quorum_that_survives_no_further_failure_is_reported() -> None:
     assert findings("quorum", controller_clock=clock, quorum=Quorum(1, 1, 0, voters[:1], (), ())) == []
 
 
+def test_a_dead_node_of_a_local_cluster_is_one_finding_with_the_command_that_starts_it() -> None:
+    voters = tuple(QuorumReplica(node, "", 0, NOW, NOW - (60_000 if node == 3 else 0)) for node in (1, 2, 3))
+    topic = Topic("orders", "id", (Partition(0, 1, (1, 2, 3), (1, 2)),))
+    snapshot = Snapshot(
+        NOW,
+        cluster=Cluster("c", 1, tuple(Broker(node, "kafka", 9090 + node, fenced=node == 3) for node in (1, 2, 3))),
+        topics=(TopicDescription(topic, (), 1, {}),),
+        quorum=Quorum(1, 1, 0, voters, (), ()),
+        controller_clock=ClockReading(1, NOW, NOW, NOW),
+        start_commands={3: ("cluster", "start", "3")},
+    )
+    (finding,) = doctor.run_checks(snapshot, doctor.DEFAULT_CHECKS)
+    assert render.finding_lines(finding, ("--context", "local")) == [
+        "warning   brokers: Broker 3 is not alive, and has replicas. It is out of sync in 1 partition. "
+        "It is a controller, too. If another one fails, nothing in the cluster can be changed any more.",
+        "          Start it:",
+        "          kcli cluster start 3",
+    ]
+    alone = doctor.run_checks(snapshot, ["quorum", "under-replicated"])
+    assert [finding.check for finding in alone] == ["quorum", "under-replicated"]
+
+
 @pytest.mark.parametrize(("end", "late"), [(-1, True), (9, True), (10, False)])
 def test_a_controller_that_has_not_fetched_from_a_new_leader_may_be_down(end: int, late: bool) -> None:
     voters = (QuorumReplica(1, "", 10, NOW, NOW), QuorumReplica(2, "", end, -1, -1), QuorumReplica(3, "", 10, NOW, NOW))
