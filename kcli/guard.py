@@ -4,7 +4,6 @@ The clients ask it before they send a request that does more than read, and the 
 `kcli.command_line.protection` implements it. A program that uses kcli as a library has none.
 """
 
-from collections.abc import Sequence
 from typing import Any, Protocol
 
 from kcli.errors import Setup
@@ -15,18 +14,18 @@ class ChangeRefused(Setup):
 
 
 class Guard(Protocol):
-    def approve_change(self, connection: Any, registry_urls: Sequence[str]) -> None:
+    def approve_change(self, connection: Any, registry: Any) -> None:
         """See the function of this name."""
 
 
 current: Guard | None = None
 
 
-def approve_change(connection: Any = None, registry_urls: Sequence[str] = ()) -> None:
+def approve_change(connection: Any = None, registry: Any = None) -> None:
     """Return if a cluster may be changed. This may ask the user, once in a command. Raises ChangeRefused.
 
-    connection     the Connection to the cluster; None: that of the running command
-    registry_urls  the addresses of its schema registry, if that is what would change
+    connection  the Connection to the cluster; None: that of the running command
+    registry    the RegistryIdentity of a schema registry, if that is what would change
     """
     if current is not None:
-        current.approve_change(connection, registry_urls)
+        current.approve_change(connection, registry)

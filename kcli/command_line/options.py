@@ -163,9 +163,9 @@ def shows_terminal_view() -> bool:
 def _serialize(data: object, output: str) -> str:
     if output == "yaml":
         # This is slow to import, and seldom needed.
-        import yaml
+        from kcli.command_line.yaml_output import yaml_text
 
-        return yaml.safe_dump(data, sort_keys=False, allow_unicode=True)
+        return yaml_text(data)
     import orjson
 
     return orjson.dumps(data, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE).decode()
@@ -208,7 +208,7 @@ def now_ms() -> int:
 def check_timestamp(
     text: str, moment: "TypedTimestamp", *, changes: bool = False, offset_option: str | None = None
 ) -> None:
-    """Warn of a typed time that may not be meant: a number in 1970, UTC in another time zone, a time in the future.
+    """Warn of a typed time that may not be meant: a number in another unit, UTC in another zone, a future time.
 
     changes        the time decides what is changed: then such a number is refused with Setup
     offset_option  the option of the command that takes an offset instead

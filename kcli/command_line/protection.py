@@ -6,7 +6,7 @@ It refuses changes of a read-only cluster and those of a dry run, and asks befor
 import os
 import sys
 import threading
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING
@@ -16,6 +16,7 @@ import click
 from kcli import guard
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.cluster_pin import ClusterPin
+from kcli.client.connection.registry_settings import RegistryIdentity
 from kcli.command_line import prompts
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.jopt_simple import DRY_RUN, YES
@@ -51,19 +52,19 @@ class CommandGuard:
         self._connection = connection._replace(pin=pin)
         return self._connection
 
-    def approve_change(self, connection: Connection | None, registry_urls: Sequence[str]) -> None:
-        self.approve(self.mark_of(connection, registry_urls))
+    def approve_change(self, connection: Connection | None, registry: RegistryIdentity | None) -> None:
+        self.approve(self.mark_of(connection, registry))
 
-    def mark_of(self, connection: Connection | None, registry_urls: Sequence[str] = ()) -> "Mark | None":
+    def mark_of(self, connection: Connection | None, registry: RegistryIdentity | None = None) -> "Mark | None":
         """The mark of a cluster; for None, of that of the running command. Raises Failure: it cannot be identified."""
         connection = connection or self._connection
         if connection is None:
             return None
-        key = (connection.context, connection.bootstrap, *registry_urls)
+        key = (connection.context, connection.bootstrap, registry and registry.urls)
         with self._lock:
             if key not in self._marks:
-                find_id = partial(self._cluster_id, connection, may_be_down=bool(registry_urls))
-                self._marks[key] = find_mark(connection.context, connection.bootstrap, find_id, registry_urls)
+                find_id = partial(self._cluster_id, connection, may_be_down=registry is not None)
+                self._marks[key] = find_mark(connection.context, connection.bootstrap, find_id, registry)
             return self._marks[key]
 
     def approve(self, mark: "Mark | None") -> None:
@@ -126,14 +127,14 @@ def find_mark(
     context: str | None,
     addresses: Collection[Address],
     find_cluster_id: Callable[[], str | None],
-    registry_urls: Sequence[str] = (),
+    registry: RegistryIdentity | None = None,
 ) -> "Mark | None":
     """The mark that applies to a cluster now; the arguments are those of `marks.applicable_mark`."""
     # Commands that only read do not need this.
     from kcli.client.connection import marks
 
     context = context or os.environ.get(APPROVED)
-    return marks.applicable_mark(marks.stored_marks(), context, addresses, find_cluster_id, registry_urls)
+    return marks.applicable_mark(marks.stored_marks(), context, addresses, find_cluster_id, registry)
 
 
 def refuse_read_only(mark: "Mark | None") -> None:

@@ -117,12 +117,14 @@ class BrokerProcess(NamedTuple):
 
     open_files   files and sockets
     memory_maps  files that are mapped into memory: a log has two or three for each segment
+    stray_logs   the paths of the logs that the broker has set aside, and their bytes
     """
 
     broker: int
     pid: int
     open_files: ResourceUse | None
     memory_maps: ResourceUse | None
+    stray_logs: Mapping[str, int] = {}
 
 
 class LocalMachine(NamedTuple):

@@ -1,36 +1,51 @@
-"""The open files and the memory of this machine, if brokers run on it. Source: proc(5)."""
+"""The open files, the stray logs and the memory of this machine, if brokers run on it. Source: proc(5)."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 
 from kcli.client.model import Broker
 from kcli.cluster import ports
 from kcli.doctor.model import BrokerProcess, LocalMachine, ResourceUse
 
 LOOPBACK_NAMES = ("localhost", "127.0.0.1", "::1")
+STRAY_SUFFIX = "-stray"
 
 
-def local_machine(brokers: Sequence[Broker]) -> LocalMachine | None:
-    """None: no broker runs here, or the system has no /proc."""
+def local_machine(brokers: Sequence[Broker], log_dirs_of: Callable[[int], Iterable[str]]) -> LocalMachine | None:
+    """None: no broker runs here, or the system has no /proc. `log_dirs_of` is asked only about local brokers."""
     if not os.path.isdir("/proc/self/fd"):
         return None
     local_names = {*LOOPBACK_NAMES, os.uname().nodename}
     pids = {broker.id: ports.listening_pid(broker.port) for broker in brokers if broker.host in local_names}
-    processes = tuple(_process(broker, pid) for broker, pid in sorted(pids.items()) if pid is not None)
+    processes = tuple(
+        _process(broker, pid, log_dirs_of(broker)) for broker, pid in sorted(pids.items()) if pid is not None
+    )
     if not processes:
         return None
     memory = {line.split(":")[0]: int(line.split()[1]) * 1024 for line in _lines("/proc/meminfo")}
     return LocalMachine(processes, memory.get("MemTotal"), memory.get("MemAvailable"))
 
 
-def _process(broker: int, pid: int) -> BrokerProcess:
+def _process(broker: int, pid: int, log_dirs: Iterable[str]) -> BrokerProcess:
     limits = [line.split() for line in _lines(f"/proc/{pid}/limits") if line.startswith("Max open files")]
     return BrokerProcess(
         broker,
         pid,
         _resource_use(_count_files(f"/proc/{pid}/fd"), limits[0][3] if limits else ""),
         _resource_use(len(_lines(f"/proc/{pid}/maps")), "".join(_lines("/proc/sys/vm/max_map_count")).strip()),
+        stray_logs(log_dirs),
     )
+
+
+def stray_logs(log_dirs: Iterable[str]) -> dict[str, int]:
+    """No request lists them. Directories that this user may not read are left out."""
+    sizes = {}
+    for log_dir in log_dirs:
+        with suppress(OSError):
+            for path in (os.path.join(log_dir, name) for name in os.listdir(log_dir) if name.endswith(STRAY_SUFFIX)):
+                sizes[path] = sum(os.path.getsize(os.path.join(path, name)) for name in os.listdir(path))
+    return sizes
 
 
 def _resource_use(count: int, limit: str) -> ResourceUse | None:

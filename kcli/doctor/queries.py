@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
@@ -232,7 +233,12 @@ def _values(
 
 
 def machine(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    machine = processes.local_machine([broker for broker in snapshot.brokers if not broker.fenced])
+    def log_dirs_of(broker: int) -> list[str]:
+        with suppress(Failure):  # the query for the log directories reports it
+            return [row.path for row in admin.describe_log_dirs(broker)] if broker in snapshot.reachable else []
+        return []
+
+    machine = processes.local_machine([broker for broker in snapshot.brokers if not broker.fenced], log_dirs_of)
     return lambda snapshot: snapshot._replace(machine=machine)
 
 

@@ -31,7 +31,7 @@ class ResetScenario:
         if scenario.to_datetime is not None:
             timestamp = plan.parse_datetime(scenario.to_datetime, options.now_ms())
             options.check_timestamp(scenario.to_datetime, timestamp, changes=True, offset_option="--to-offset")
-            self._time_ms = max(0, timestamp.ms)
+            self._time_ms = timestamp.ms
         elif scenario.by_duration is not None:
             self._time_ms = max(0, options.now_ms() - plan.parse_duration(scenario.by_duration))
         self._plans: dict[str, plan.Plan] | None = None

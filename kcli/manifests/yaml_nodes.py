@@ -30,7 +30,11 @@ QUOTES_ADVICE = 'Put values in quotes that begin with @, *, ! or >, or that cont
 
 
 def files_of(path: str) -> list[str]:
-    """A file itself, or the YAML files below a folder, sorted, without hidden ones. Raises Setup: there are none."""
+    """A file itself, or the YAML files below a folder, sorted, without hidden ones.
+
+    Symbolic links are followed: a prune would delete what a skipped directory declares.
+    Raises Setup: there are none, or a directory cannot be read.
+    """
     if not os.path.isdir(path):
         return [path]
 
@@ -38,9 +42,21 @@ def files_of(path: str) -> list[str]:
         raise Setup(f"Unable to read folder {error.filename}", f"{error.strerror}.")
 
     files = list[str]()
-    for folder, subfolders, names in os.walk(path, onerror=refuse):
-        subfolders[:] = [name for name in subfolders if not name.startswith(".")]
-        files += [os.path.join(folder, name) for name in names if name.lower().endswith(SUFFIXES) and name[0] != "."]
+    visited = set[str]()
+    for folder, subfolders, names in os.walk(path, onerror=refuse, followlinks=True):
+        if os.path.realpath(folder) in visited:
+            subfolders.clear()
+            continue
+        visited.add(os.path.realpath(folder))
+        subfolders[:] = sorted(name for name in subfolders if not name.startswith("."))
+        for file in (os.path.join(folder, name) for name in names if not name.startswith(".")):
+            if file.lower().endswith(SUFFIXES):
+                files.append(file)
+            elif os.path.islink(file) and not os.path.exists(file):
+                raise Setup(
+                    f"{file} is a link to {os.readlink(file)}, which does not exist and may have had manifests",
+                    "Restore its target, or remove the link.",
+                )
     if not files:
         raise Setup(f"The folder {path} has no files that end in {', '.join(SUFFIXES)}")
     return sorted(files)

@@ -37,6 +37,7 @@ class Poller:
     def __init__(self, admin: Admin) -> None:
         self._admin, self._broker_metrics = admin, BrokerMetricsReader(admin)
         self._slow_poll_at: int | None = None
+        self._topic_ids: Mapping[str, str | None] = {}
         self._settings: Mapping[str, tuple[Setting, ...]] = {}
         self._starts: Mapping[TopicPartition, int] = {}
         self._pieces: dict[TopicPartition, tuple[tuple[int, ...], list[LogPiece]]] = {}
@@ -56,6 +57,7 @@ class Poller:
         live_brokers = [broker for broker in cluster.brokers if not broker.fenced]
         wait_for_traffic = self._broker_metrics.request(live_brokers, started_ms)
         topics = admin.describe_topics()
+        self._forget_replaced_topics(topics)
         led = [(topic.name, row.id) for topic in topics for row in topic.partitions if row.leader is not None]
         groups = _groups(admin, failed)
         committed = _successful(admin.list_group_offsets(list(groups)) if groups else {}, failed)
@@ -85,6 +87,14 @@ class Poller:
             traffic=wait_for_traffic(),
             failed=failed,
         )
+
+    def _forget_replaced_topics(self, topics: Iterable[Topic]) -> None:
+        """The configs, log starts and records of a topic are not those of a new one with its name."""
+        topic_ids = {topic.name: topic.id for topic in topics}
+        if any(topic_ids.get(name) != topic_id for name, topic_id in self._topic_ids.items()):
+            self.forget_slow_values()
+            self._pieces = {}
+        self._topic_ids = topic_ids
 
     def _refresh_slow_values(
         self,

@@ -14,6 +14,8 @@ def timestamp_notes(text: str, timestamp: TypedTimestamp, now_ms: int, minutes_a
 
     minutes_ahead  how far local time was ahead of UTC at that time
     """
+    if timestamp.is_before_1970:
+        return (f"{text} is before 1970, where Kafka's timestamps begin. It counts as 1970-01-01.",)
     notes = []
     if timestamp.is_informal:
         notes.append(f"{text} is read as {format_utc(timestamp.ms, 'seconds')}.")

@@ -11,8 +11,11 @@
 
 One or two digits after the decimal point are milliseconds, as in Java's SimpleDateFormat.
 
-A number is never guessed to be seconds, a date or an offset. `doubtful_number` recognizes those that probably are one:
-a command refuses them if it would change something and Kafka's tool does not accept them, and else warns.
+A time before 1970 counts as the start of 1970, because Kafka's protocol gives negative times other meanings.
+
+A number is never guessed to be seconds, microseconds, a date or an offset. `doubtful_number` recognizes those that
+probably are one: a command rejects them if it would change something and Kafka's tool does not accept them, and else
+warns.
 """
 
 import re
@@ -35,6 +38,9 @@ END_OF_1970_MS = 365 * DAY_MS
 DATE_WITHOUT_DASHES = re.compile(r"((?:19|20)\d\d)(\d\d)(\d\d)(?:(\d\d)(\d\d)(\d\d)?)?")
 # From 2000 to 2100.
 LIKELY_SECONDS = range(946_684_800, 4_102_444_800)
+# The largest number with 13 digits, in the year 2286. Scripts use it for "after all records".
+LAST_LIKELY_MS = 9_999_999_999_999
+AVERAGE_YEAR_MS = 31_556_952_000
 
 
 def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
@@ -61,11 +67,11 @@ def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
     zone_offset = timedelta(hours=zone_hours, minutes=zone_minutes)
     since_epoch = time - EPOCH + (zone_offset if parts["sign"] == "-" else -zone_offset)
     ms = since_epoch // timedelta(milliseconds=1) + int((parts["fraction"] or "0")[:3])
-    return TypedTimestamp(ms, has_zone=parts["zone"] is not None)
+    return TypedTimestamp(max(ms, 0), has_zone=parts["zone"] is not None, is_before_1970=ms < 0)
 
 
 def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNumber | None:
-    """Why a number is hardly meant as a time in ms: that is in 1970, or its digits spell a date.
+    """Why a number is hardly meant as a time in ms: that is in 1970 or centuries away, or its digits spell a date.
 
     Returns None if there is no doubt.
 
@@ -74,16 +80,22 @@ def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNu
     offset_option  the option of the same command that takes an offset, if there is one
     """
     date = _spelled_date(number)
-    if date is None and not 0 < number < END_OF_1970_MS:
+    is_far_ahead = date is None and number > LAST_LIKELY_MS
+    if date is None and not is_far_ahead and not 0 < number < END_OF_1970_MS:
         return None
-    message = f"{number} means {_iso_text(number)}: a number is a time in milliseconds since 1970."
+    meaning = f"the year {1970 + number // AVERAGE_YEAR_MS}" if is_far_ahead else _iso_text(number)
+    message = f"{number} means {meaning}: a number is a time in milliseconds since 1970."
     if date is not None:
         advice = f"If it is a date, write {date}."
     elif number in LIKELY_SECONDS:
         advice = f"If it is in seconds, write {number * 1000}, which is {_iso_text(number * 1000)}."
+    elif number // 1_000_000 in LIKELY_SECONDS:
+        advice = f"If it is in microseconds, write {number // 1000}, which is {_iso_text(number // 1000)}."
+    elif number // 1_000_000_000 in LIKELY_SECONDS:
+        advice = f"If it is in nanoseconds, write {number // 1_000_000}, which is {_iso_text(number // 1_000_000)}."
     else:
         advice = f"Write a time as {EXAMPLES}."
-    if offset_option is not None:
+    if offset_option is not None and not is_far_ahead:
         advice += f" For an offset, use {offset_option} {number}."
     return DoubtfulNumber(message, advice)
 
@@ -99,7 +111,9 @@ def _time_ago(duration: str, now_ms: int) -> TypedTimestamp | None:
         duration_ms = parse_duration_ms(duration)
     except ValueError:
         return None
-    return TypedTimestamp(now_ms - duration_ms) if duration_ms <= MAX_LONG else None
+    if duration_ms > MAX_LONG:
+        return None
+    return TypedTimestamp(max(now_ms - duration_ms, 0), is_before_1970=duration_ms > now_ms)
 
 
 def _informal_time(text: str, now_ms: int) -> TypedTimestamp | None:

@@ -66,7 +66,7 @@ async def test_confirmed_schemas_keep_their_ids_while_leaders_are_killed(seed: i
                 confirmed[size] = response["id"]
             await asyncio.sleep(nodes.rng.uniform(0, 0.02))
 
-    await registries.call("GET", "/subjects")
+    await registries.call("PUT", "/config", {"compatibility": "FULL"})  # creates the topic
     clients = asyncio.gather(*map(register_some, range(3)))
     for _ in range(2):
         await asyncio.sleep(nodes.rng.uniform(0, 0.15))
@@ -139,6 +139,7 @@ async def test_no_id_is_given_again_after_the_topic_was_deleted(caplog: pytest.L
 @pytest.mark.parametrize("seed", range(2))
 async def test_the_records_of_other_clients_let_no_id_be_given_twice(seed: int) -> None:
     registries = await started(seed)
+    await registries.call("PUT", "/config", {"compatibility": "FULL"})  # creates the topic
     await asyncio.gather(*(registries.call("GET", "/subjects", node=node) for node in range(3)))
     leader = await registries.leader()
     topic_id = registries.nodes[leader].broker.image.topics["_schemas"].topic_id
@@ -179,3 +180,11 @@ async def test_requests_that_are_too_large_or_not_json_are_refused() -> None:
     body = b'{"schema": "\\"int\\""}'
     assert (await registries.send("POST", "/subjects/s/versions", body, Content_Type="text/plain"))[0] == 415
     assert (await registries.send("POST", "/subjects/s/versions", body))[0] == 200
+
+
+async def test_a_read_does_not_create_the_topic() -> None:
+    registries = await started()
+    assert await registries.call("GET", "/subjects") == []
+    assert (await registries.call("POST", "/subjects/s", {"schema": '"int"'}))["error_code"] == 40401
+    await asyncio.sleep(1)
+    assert "_schemas" not in registries.nodes[0].broker.image.topics

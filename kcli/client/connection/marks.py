@@ -1,11 +1,12 @@
 """The marks of contexts, read-only and protected, and which of them applies to a cluster."""
 
 import os
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
 from kcli.client.connection import Address, contexts, properties, registry_settings
+from kcli.client.connection.registry_settings import RegistryIdentity
 from kcli.errors import Failure
 
 READ_ONLY, PROTECTED = "read-only", "protected"
@@ -37,26 +38,45 @@ def applicable_mark(
     context: str | None,
     addresses: Collection[Address],
     find_cluster_id: Callable[[], str | None],
-    registry_urls: Iterable[str] = (),
+    registry: RegistryIdentity | None = None,
 ) -> Mark | None:
     """The variable's mark, or else that of the chosen context, or else the strictest of the same cluster or registry.
 
     find_cluster_id  is called only if the id decides; where one of the ids is unknown, the addresses decide
+    registry         the one that would be changed. If it belongs to another cluster, that cluster's mark counts, too
     """
-    for name in (None, context):
-        if own := next((mark for mark in marks if mark.context == name), None):
-            return own
-    registries = registry_settings.instances(",".join(registry_urls))
-    cluster_id = find_cluster_id() if any(mark.cluster_id for mark in marks) else None
+    if variable := next((mark for mark in marks if mark.context is None), None):
+        return variable
+    own = next((mark for mark in marks if mark.context == context), None)
+    candidates = _marks_of_registry(marks, registry) if registry else []
+    if own is None:
+        cluster_id = find_cluster_id() if any(mark.cluster_id for mark in marks) else None
+        candidates += [mark for mark in marks if _is_of_cluster(mark, cluster_id, addresses)]
+    elif any(mark is own or _is_of_cluster(mark, own.cluster_id, own.addresses) for mark in candidates):
+        return own
+    else:
+        candidates.append(own)
+    return min(candidates, key=lambda mark: mark.level != READ_ONLY, default=None)
 
-    def applies(mark: Mark) -> bool:
-        if mark.registries & registries:
-            return True
-        if mark.cluster_id and cluster_id:
-            return mark.cluster_id == cluster_id
-        return not {*mark.addresses}.isdisjoint(addresses)
 
-    return min(filter(applies, marks), key=lambda mark: mark.level != READ_ONLY, default=None)
+def _is_of_cluster(mark: Mark, cluster_id: str | None, addresses: Collection[Address]) -> bool:
+    if mark.cluster_id and cluster_id:
+        return mark.cluster_id == cluster_id
+    return not {*mark.addresses}.isdisjoint(addresses)
+
+
+def _marks_of_registry(marks: Sequence[Mark], registry: RegistryIdentity) -> list[Mark]:
+    """Those of contexts that have one of its addresses, or whose cluster stores its schemas."""
+    from kcli.client.connection.registry_addresses import is_same_instance  # only changes of schemas need this
+
+    urls = registry_settings.instances(",".join(registry.urls))
+    cluster_id = registry.find_cluster_id() if any(mark.cluster_id for mark in marks) else None
+    return [
+        mark
+        for mark in marks
+        if (cluster_id and mark.cluster_id == cluster_id)
+        or any(is_same_instance(url, marked_url) for url in urls for marked_url in mark.registries)
+    ]
 
 
 def _mark(name: str, settings: Mapping[str, str]) -> Mark:

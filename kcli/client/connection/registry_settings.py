@@ -1,7 +1,8 @@
 """The settings that name a schema registry and log in there. The login of one registry never reaches another."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
 
 from kcli.errors import Setup
 
@@ -9,6 +10,16 @@ PREFIX = "schema.registry."
 URL = "schema.registry.url"
 LOGIN = (PREFIX, "basic.auth.", "bearer.auth.")
 _URL = r"(?i)https?://(?:[^/]*@)?(?:\[[0-9a-fA-F:.]+\]|[\w.-]+)(?::[0-9]{1,5})?(?:/[!-~]*)?"
+
+
+class RegistryIdentity(NamedTuple):
+    """What tells one registry from another.
+
+    find_cluster_id  asks it for the id of the Kafka cluster that stores its schemas; None: it does not say
+    """
+
+    urls: tuple[str, ...]
+    find_cluster_id: Callable[[], str | None]
 
 
 def parse_urls(text: str) -> tuple[str, ...]:

@@ -247,13 +247,13 @@ def _run(task: ReadTask, connection: Connection, newest: int | None) -> int:
                 with RangeSource(connection, committed=task.settings.committed, notice=warn) as source:
                     return NewestReader(task, source, newest).run()
             if task.group is None:
-                with Network(connection, notice=warn) as network:
+                with Network(connection, notice=warn, check_metadata=task.formatter.note_metadata) as network:
                     network.start()
                     return DirectReader(task, network).run()
             from kcli.commands.console_consumer.group_reader import MemberReader  # slow to import
 
             notices = PendingNotices()
-            with Network(connection, notice=notices.warn) as network:
+            with Network(connection, notice=notices.warn, check_metadata=task.formatter.note_metadata) as network:
                 network.start()
                 with DeferredStop(network.wake) as stop:
                     try:

@@ -10,6 +10,7 @@ from kcli.commands.console_consumer.printer import Printer
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.commands.console_consumer.searched_records import Coverage
 from kcli.errors import SUCCESS, Failure
+from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.render import console as render
@@ -31,7 +32,7 @@ class ReadTask(NamedTuple):
     selection: TopicSelection
     settings: FetchSettings
     range: ReadRange
-    formatter: render.Formatter
+    formatter: DecodingFormatter
     filter: RecordFilter
     max_records: int
     timeout_ms: float

@@ -229,16 +229,18 @@ def command(request: ProducerRequest) -> Report:
             _reject_mistyped_topic(connection, request.topic)
     texts = (properties.load(request.reader_config) if request.reader_config else {}) | {"topic": request.topic}
     texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
-    encoders = _encoders(request, texts, format_options.take_registry_settings(connection, texts))
+    registry_connection = format_options.take_registry_settings(connection, texts)
+    encoders = _encoders(request, texts, registry_connection)
     sender = LineSender(
         texts["topic"],
-        _parser(request, texts, encoders),
+        _parser(request, texts, encoders, registry_connection),
         request.sync,
         single_value=value,
         partition=request.partition,
         skips_invalid=request.skip_message_on_error,
         prints_offsets=request.print_offsets,
         reports_json=options.output_format() == "json",
+        has_schema_ids=any(encoder.prefix or encoder.header for encoder in encoders.values()),
     )
     return sender.check() if request.dry_run else sender.run(connection, settings)
 
@@ -301,7 +303,9 @@ def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> Non
         click.echo(complaint, err=True)
 
 
-def _parser(request: ProducerRequest, texts: Mapping[str, str], encoders: "Mapping[str, Encoder]") -> plan.LineParser:
+def _parser(
+    request: ProducerRequest, texts: Mapping[str, str], encoders: "Mapping[str, Encoder]", connection: Connection
+) -> plan.LineParser:
     text_parser = plan.RecordParser({"parse.key": str("key" in encoders and request.key is None), **texts})
     if request.key is not None and (text_parser.parse_key or request.input == "json"):
         other = "parse.key=true" if text_parser.parse_key else "--input json"
@@ -314,10 +318,15 @@ def _parser(request: ProducerRequest, texts: Mapping[str, str], encoders: "Mappi
         )
     parser: plan.LineParser = text_parser
     if request.input == "json":
+        from kcli.commands.console_producer.schema_check import SchemaCheck
         from kcli.records.plan.json_records import JsonRecordParser
 
         as_json = [part for part, encoder in encoders.items() if not encoder.is_text]
-        parser = JsonRecordParser(keeps_partitions=not request.ignore_partitions, encoded=as_json)
+        parser = JsonRecordParser(
+            keeps_partitions=not request.ignore_partitions,
+            encoded=as_json,
+            check_schemas=SchemaCheck(connection, texts["topic"], encoders).warnings,
+        )
     if request.key is not None or request.header or request.partition is not None:
         parser = plan.FixedPartsParser(
             parser, request.key, request.header, partition=request.partition, is_null=request.null

@@ -22,8 +22,10 @@ from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
 from kcli.errors import FAILED, Failure, Refused
 from kcli.records.plan import console as plan
+from kcli.records.ranges.identity import Replaced, TopicIdentities
 from kcli.report import Report
 from kcli.text.units import count_of
+from kcli_protocol.messages.metadata import MetadataResponse
 
 MAX_REPORTED = 10  # failures, one by one
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
@@ -37,6 +39,7 @@ class LineSender:
     skips_invalid   whether invalid lines are left out
     prints_offsets  whether standard error gets a line for each record that a broker has confirmed
     reports_json    whether --output json was given, which is the format of the report
+    has_schema_ids  whether records get ids of a registry, which may be a new one if the topic is
     """
 
     def __init__(
@@ -50,6 +53,7 @@ class LineSender:
         skips_invalid: bool = False,
         prints_offsets: bool = False,
         reports_json: bool = False,
+        has_schema_ids: bool = False,
     ) -> None:
         self._topic = topic
         self._lines = lines
@@ -59,6 +63,7 @@ class LineSender:
         self._skips_invalid = skips_invalid
         self._prints_offsets = prints_offsets
         self._reports_json = reports_json
+        self._topic_identity = TopicIdentities() if has_schema_ids else None
         self._read = self._sent = self._failed = self._invalid = self._line_number = 0
         self._is_stopping = False
         self._is_typed = single_value is None and os.isatty(line_editor.STDIN)
@@ -70,7 +75,7 @@ class LineSender:
     def run(self, connection: Connection, settings: ProducerSettings) -> Report:
         """Send standard input, up to its end or to the first error that ends the run. Raises Failure, SystemExit."""
         try:
-            with stop_on_signals(), Network(connection, notice=self._warn) as network:
+            with stop_on_signals(), Network(connection, notice=self._warn, check_metadata=self._check_topic) as network:
                 self._editor = Editor() if self._is_typed and line_editor.is_supported() else None
                 network.start()
                 transactions = PeriodicTransactions(
@@ -101,6 +106,14 @@ class LineSender:
         if self._editor_error:
             raise self._editor_error
         return self.report()
+
+    def _check_topic(self, metadata: MetadataResponse) -> None:
+        try:
+            if self._topic_identity:
+                self._topic_identity.check(metadata)
+        except Replaced as replaced:
+            replaced.advice = "The id of its schema may have changed, too. Run the command again."
+            raise
 
     def check(self) -> Report:
         """The dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
@@ -224,12 +237,11 @@ class LineSender:
         for line in lines:
             self._line_number += 1
             record = self._parse(line)
-            if record is None:
+            if record is None or not self._has_partition(producer, record.partition):
                 self._read -= 1
                 continue
             for warning in record.warnings:
                 self._warn(warning)
-            self._check_partition(producer, record.partition)
             producer.send(
                 self._topic,
                 record.key,
@@ -244,31 +256,36 @@ class LineSender:
                     return
         producer.poll(0)
 
-    def _check_partition(self, producer: Producer, partition: int | None) -> None:
-        if partition is not None and partition >= (count := producer.partitions(self._topic)):
+    def _has_partition(self, producer: Producer, partition: int | None) -> bool:
+        """Whether the topic has the partition of a line. If not, the line is rejected."""
+        if partition is None or partition < (count := producer.partitions(self._topic)):
+            return True
+        if self._partition is not None:
             self._has_invalid_line = True
-            if self._partition is not None:
-                raise Failure(f"Topic {self._topic} has no partition {partition}: its last is {count - 1}")
-            raise Failure(
-                f"Line {self._line_number} is for partition {partition}, and topic {self._topic} has only {count}",
-                "--ignore-partitions lets the producer choose the partitions.",
-            )
+            raise Failure(f"Topic {self._topic} has no partition {partition}: its last is {count - 1}")
+        message = f"Line {self._line_number} is for partition {partition}, and topic {self._topic} has only {count}"
+        self._reject_line(Failure(message, "--ignore-partitions lets the producer choose the partitions."))
+        return False
 
     def _parse(self, line: bytes) -> plan.ParsedRecord | None:
-        """The record of a line, if it has one. Raises Failure for an invalid line, unless it can be typed again."""
+        """The record of a line, if it has one. An invalid line is rejected."""
         try:
             return self._lines.parse(line, self._line_number)
         except Failure as failure:
-            if self._skips_invalid:
-                self._invalid += 1
-                if self._invalid <= MAX_REPORTED:
-                    self._warn(f"{failure.message} (left out)")
-                return None
-            if self._is_typed:
-                self._warn("\n".join((f"{failure.message} (not sent)", *failure.lines[1:])))
-                return None
+            self._reject_line(failure)
+            return None
+
+    def _reject_line(self, failure: Failure) -> None:
+        """Raise the failure of a line, unless such lines are skipped, or it can be typed again."""
+        if self._skips_invalid:
+            self._invalid += 1
+            if self._invalid <= MAX_REPORTED:
+                self._warn(f"{failure.message} (left out)")
+        elif self._is_typed:
+            self._warn("\n".join((f"{failure.message} (not sent)", *failure.lines[1:])))
+        else:
             self._has_invalid_line = True
-            raise
+            raise failure
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._sent += batch.count

@@ -14,6 +14,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 from kcli.command_line.notices import PendingNotices
 from kcli.commands.console_share_consumer.printer import SharePrinter
 from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 from kcli.records.render import console as render
 
@@ -33,7 +34,7 @@ class ShareTask(NamedTuple):
 
     topic: str
     settings: ShareSettings
-    formatter: render.Formatter
+    formatter: DecodingFormatter
     kind: int
     max_records: int
     timeout_ms: float
@@ -45,7 +46,10 @@ def run(task: ShareTask, connection: Connection) -> int:
     """Read and print; return the exit code. Raises Failure."""
     notices = PendingNotices()
     try:
-        with stop_on_signals(), Network(connection, notice=notices.warn) as network:
+        with (
+            stop_on_signals(),
+            Network(connection, notice=notices.warn, check_metadata=task.formatter.note_metadata) as network,
+        ):
             network.start()
             with DeferredStop(network.wake) as stop:
                 try:

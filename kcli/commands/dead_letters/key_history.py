@@ -51,6 +51,26 @@ class KeyHistory:
         is_own_record = latest.offset == offset and not is_younger(latest.timestamp, letter.record)
         return not is_own_record and latest.value_digest != _digest(record.value)
 
+    def latest(self, key: bytes | None) -> LatestRecord | None:
+        return None if key is None else self._latest.get(key)
+
+
+def is_superseded_in_topic(histories: Sequence[KeyHistory], letter: Letter, record: Record) -> bool:
+    """As `KeyHistory.supersedes`, given the histories of all partitions in their order.
+
+    Offsets of different partitions cannot be compared, so outside of the record's own partition timestamps decide.
+    """
+    partition = letter.cause.partition
+    if partition is None or partition not in range(len(histories)):
+        return any(history.supersedes(letter, record) for history in histories)
+    if histories[partition].supersedes(letter, record):
+        return True
+    produced_ms = (histories[partition].latest(record.key) or record).timestamp
+    others = (history.latest(record.key) for index, history in enumerate(histories) if index != partition)
+    return any(
+        latest and latest.timestamp >= produced_ms and latest.value_digest != _digest(record.value) for latest in others
+    )
+
 
 def _digest(value: bytes | None) -> bytes | None:
     return None if value is None else blake2b(value, digest_size=DIGEST_BYTES).digest()

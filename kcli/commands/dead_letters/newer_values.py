@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt
-from kcli.commands.dead_letters.key_history import KeyHistory
+from kcli.commands.dead_letters.key_history import KeyHistory, is_superseded_in_topic
 from kcli.commands.dead_letters.origins import Origins
 from kcli.commands.dead_letters.plan import Letter
 from kcli.errors import Refused
@@ -16,7 +16,7 @@ from kcli_protocol.records.batch import Record
 
 
 class NewerValues:
-    """A partition is read when a letter needs it first, and later only from there on. Methods raise Failure.
+    """An origin is read when a letter needs it first, and later only from there on. Methods raise Failure.
 
     all_records  returns all letters that may be sent to compacted origins, with their records. Only their keys are
                  kept in memory
@@ -42,7 +42,10 @@ class NewerValues:
         """Whether sending the record would replace a newer value or a deletion; None if the origin cannot be read."""
         if self._histories is None:
             self._histories = self._empty_histories()
-        for key in self._partitions_of(letter):
+        # The key may be in any partition: producers differ in how they choose one, and topics get more of them.
+        topic = str(letter.cause.origin)
+        histories = []
+        for key in ((topic, index) for index in range(self._origins.partitions(topic))):
             history = self._histories.get(key)
             # An original may have come or gone while the keys were collected.
             if history is None or record.key not in history.keys:
@@ -51,17 +54,8 @@ class NewerValues:
                 self._read_on(key, history)
             if key in self._unreadable:
                 return None
-            if history.supersedes(letter, record):
-                return True
-        return False
-
-    def _partitions_of(self, letter: Letter) -> list[TopicPartition]:
-        """If the headers name no partition, any may have the key: producers differ in how they choose one."""
-        topic, partition = str(letter.cause.origin), letter.cause.partition
-        indexes = range(self._origins.partitions(topic))
-        return [
-            (topic, index) for index in ([partition] if partition is not None and partition in indexes else indexes)
-        ]
+            histories.append(history)
+        return is_superseded_in_topic(histories, letter, record)
 
     def _empty_histories(self) -> dict[TopicPartition, KeyHistory]:
         keys, offsets = defaultdict[str, set[bytes]](set), defaultdict[TopicPartition, set[int]](set)

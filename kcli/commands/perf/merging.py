@@ -15,6 +15,7 @@ from kcli.commands.perf import render
 from kcli.errors import Setup
 from kcli.perf import hdr_histogram, json_results
 from kcli.perf.model import Latencies, StatsWindow
+from kcli.text.quantities import MAX_LONG
 from kcli.text.units import format_duration
 
 Result = Mapping[str, Any]
@@ -145,7 +146,7 @@ def _options(rows: Sequence[Result]) -> dict[str, Any]:
     added = [
         name for name in ADDED_OPTIONS if all(isinstance(row.get(name), int | float) and row[name] > 0 for row in rows)
     ]
-    return _common(rows) | {name: sum(row[name] for row in rows) for name in added}
+    return _common(rows) | {name: min(sum(row[name] for row in rows), MAX_LONG) for name in added}
 
 
 def _windows(result: Result, offset_ms: float) -> list[StatsWindow]:

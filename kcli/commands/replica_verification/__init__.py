@@ -12,11 +12,12 @@ from typing import NamedTuple
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.client.model.replicas import BatchDifference, BatchSummary, ReplicaBatches, ReplicaData
 from kcli.client.pipeline import decoding
 from kcli.command_line import options
+from kcli.command_line.notices import warn
 from kcli.command_line.options import Given
 from kcli.commands.replica_verification import plan, render
 from kcli.errors import Failure, Refused, Usage
@@ -97,7 +98,10 @@ def command(
     command_property: tuple[str, ...],
     request: VerificationRequest,
 ) -> Report:
-    """Compare the replicas of partitions: the offsets and checksums of their batches."""
+    """Compare the replicas of partitions: the offsets and checksums of their batches.
+
+    Intact replicas of a compacted topic may differ, because each broker compacts at its own times.
+    """
     connection = options.connect_to(bootstrap_server, command_config, command_property)
     with options.open_admin(connection) as admin:
         return _verify(admin, request)
@@ -110,6 +114,7 @@ def _verify(admin: Admin, request: VerificationRequest) -> Report:
     )
     ends = _offsets(admin, replicas, LATEST)
     differences, last_report_s, reports = list[BatchDifference](), time.monotonic(), 0
+    differing_topics = set[str]()
     _print_line(render.STARTED)
     while True:
         before = dict(offsets)
@@ -124,6 +129,10 @@ def _verify(admin: Admin, request: VerificationRequest) -> Report:
         for difference in new_differences:
             differences.append(difference)
             _print_line(render.difference(difference))
+            topic, _ = difference.partition
+            if topic not in differing_topics and _is_compacted(admin, topic):
+                warn(render.compacted(topic))
+            differing_topics.add(topic)
         lag = plan.lag(offsets, ends)
         has_diverged = any(difference.of_offsets for difference in differences)
         is_done = has_diverged or (request.once and lag.records <= 0)
@@ -156,6 +165,13 @@ def _replicas(admin: Admin, expression: str) -> dict[TopicPartition, tuple[int, 
     if not all(replicas.values()):
         raise Failure("This cluster does not report the replicas of its partitions, so they cannot be compared.")
     return {key: replicas[key] for key in partition_order(replicas)}
+
+
+def _is_compacted(admin: Admin, topic: str) -> bool:
+    """False also if this user may not see the topic's configs."""
+    resource = ConfigResource("topic", topic)
+    configs = admin.describe_configs([resource], ["cleanup.policy"])[resource]
+    return not isinstance(configs, Refused) and any("compact" in (config.value or "") for config in configs)
 
 
 def _offsets(admin: Admin, partitions: Collection[TopicPartition], since_ms: int) -> Offsets:

@@ -22,6 +22,13 @@ def difference(difference: BatchDifference) -> str:
     )
 
 
+def compacted(topic: str) -> str:
+    return (
+        f"Topic {topic} is compacted, and each broker compacts at its own times: intact replicas may differ. "
+        "To compare only new records, use --time -1 and --rounds."
+    )
+
+
 def lag(lag: LargestLag, partitions: int) -> str:
     position = f"partition {name(lag.partition)} at offset {lag.offset}"
     return f"max lag is {lag.records} for {position} among {partitions} partitions"

@@ -66,7 +66,7 @@ def of_statement(tree: exp.Expr) -> FieldUsage:
 
 def _compared(node: exp.Expr) -> Iterable[exp.Expr]:
     if isinstance(node, exp.Ordered) and isinstance(node.parent and node.parent.parent, exp.Query):
-        return _sorted_by(node)
+        return sorted_by(node)
     if isinstance(node, exp.ArgMin | exp.ArgMax):
         return [node.expression]
     if isinstance(node, exp.EQ | exp.NEQ | exp.In) and any(child.is_number for child in node.iter_expressions()):
@@ -74,7 +74,7 @@ def _compared(node: exp.Expr) -> Iterable[exp.Expr]:
     return node.iter_expressions() if isinstance(node, _COMPARING) else ()
 
 
-def _sorted_by(ordered: exp.Ordered) -> list[exp.Expr]:
+def sorted_by(ordered: exp.Ordered) -> list[exp.Expr]:
     """ORDER BY may name columns of the result by their numbers, or all of them."""
     query, key = ordered.find_ancestor(exp.Query), ordered.this
     selects: list[exp.Expr] = list(query.selects) if query else []

@@ -47,7 +47,7 @@ class Needs(NamedTuple):
 def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Needs:
     """What a statement, whose names are quoted, needs of the topics. Raises Failure if it cannot work on topics."""
     explain = EXPLAIN.match(statement)
-    tree = _parse(statement[explain.end() :] if explain else statement)
+    tree = parse(statement[explain.end() :] if explain else statement)
     if tree is None:
         return _everything_named(statements.words(statement), topics)
     selections: dict[str, list[Condition]] = {}
@@ -70,7 +70,8 @@ def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Need
     )
 
 
-def _parse(statement: str) -> exp.Expr | None:
+def parse(statement: str) -> exp.Expr | None:
+    """None if only DuckDB knows its syntax."""
     try:
         tree = sqlglot.parse_one(statement, dialect="duckdb")
     except (sqlglot.errors.SqlglotError, RecursionError):

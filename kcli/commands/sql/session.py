@@ -10,7 +10,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.command_line import options, unknown
 from kcli.command_line.notices import warn
-from kcli.commands.sql import database, plan, results, statements
+from kcli.commands.sql import database, json_order, plan, results, statements
 from kcli.commands.sql.cluster_tables import TABLES
 from kcli.commands.sql.database import Database
 from kcli.commands.sql.plan import CLUSTER_SCHEMA
@@ -66,6 +66,8 @@ class Session:
                     reading = TopicReading(self._database, self._connection, statement, needs, self._read_options)
                     cleanup.callback(reading.drop)
                     reading.read(self._admin)
+                if not plan.EXPLAIN.match(statement) and (tree := plan.parse(statement)):
+                    json_order.check_order(self._database, tree, [*self.table_names, *TABLES])
                 self._print_result(statement, reading)
             except duckdb.CatalogException as error:
                 if missing := MISSING_TABLE.search(str(error)):

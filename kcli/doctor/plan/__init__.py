@@ -59,7 +59,7 @@ CHECKS = {
         "TLS, certificates and SASL: brokers that reject this client.", (BROKERS, CERTIFICATES), reachability.login
     ),
     "disks": Check("Disks that have failed, or are or will soon be full.", (DIRECTORIES,), capacity.disks),
-    "machine": Check("Open files and memory, if brokers run on this machine.", (MACHINE,), capacity.machine),
+    "machine": Check("Open files, memory and stray logs of brokers on this machine.", (MACHINE,), capacity.machine),
     "brokers": Check("Brokers that are registered, but not alive.", (BROKERS, TOPICS), reachability.brokers),
     "versions": Check("Brokers that run different versions.", (BROKERS,), reachability.versions),
     "clocks": Check("Clocks that differ.", (QUORUM, CLOCKS), controllers.clocks),

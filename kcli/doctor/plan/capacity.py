@@ -1,10 +1,25 @@
 """Checks of resources that run out: disks on all brokers, open files and memory on this machine."""
 
+import posixpath
+import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from kcli.client.model.moves import LogDirectory
-from kcli.doctor.model import CRITICAL, WARNING, ByteSize, DiskSpace, Duration, Fact, Finding, LocalMachine, Snapshot
+from kcli.doctor.model import (
+    CRITICAL,
+    NOTE,
+    WARNING,
+    BrokerProcess,
+    ByteSize,
+    DiskSpace,
+    Duration,
+    Fact,
+    Finding,
+    LocalMachine,
+    Snapshot,
+)
+from kcli.text.units import count_of
 
 FULL, NEARLY_FULL = 0.95, 0.85  # of a disk; brokers stop when a disk has no space left
 HOUR_MS, DAY_MS = 3_600_000, 86_400_000
@@ -108,6 +123,19 @@ def _log_bytes(directory: LogDirectory) -> int:
     return sum(replica.size for replica in directory.replicas)
 
 
+def _stray_logs(process: BrokerProcess) -> Finding:
+    log_dirs = sorted({posixpath.dirname(path) for path in process.stray_logs})
+    facts: dict[str, Fact] = {
+        "broker": process.broker,
+        "count": len(process.stray_logs),
+        "size": ByteSize(sum(process.stray_logs.values())),
+        "patterns": " ".join(f"{shlex.quote(log_dir)}/*-stray" for log_dir in log_dirs),
+    }
+    logs = count_of(len(process.stray_logs), "stray log")
+    message = f"Broker {{broker}} keeps {{size}} in {logs}, from topics that were deleted while it was down."
+    return Finding("machine", NOTE, message, facts, "No broker reads or deletes them. To remove them: rm -r {patterns}")
+
+
 def machine(snapshot: Snapshot) -> Iterator[Finding]:
     local = snapshot.machine or LocalMachine()
     for process in local.processes:
@@ -122,6 +150,8 @@ def machine(snapshot: Snapshot) -> Iterator[Finding]:
                     "most": use.limit,
                 }
                 yield Finding("machine", severity, message, facts, advice)
+        if process.stray_logs:
+            yield _stray_logs(process)
     total, available = local.total_bytes, local.available_bytes
     if local.processes and total and available is not None and available < LITTLE_MEMORY * total:
         message = "This machine, on which brokers run, has {available} of {total} memory left."

@@ -6,9 +6,11 @@ from operator import attrgetter, countOf
 from typing import NamedTuple
 
 from kcli.records.consoles.schema_census import SchemaCensus
+from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.render.console import DecodedRecord, Formatter, Record
 from kcli.records.serialization import KEY, VALUE, framing, other_frames
 from kcli.records.serialization.decoder import Decoded, RecordDecoder
+from kcli_protocol.messages.metadata import MetadataResponse
 
 NO_REGISTRY = (
     "Some records begin as if they had a schema, and no schema registry is known. "
@@ -32,10 +34,16 @@ class DecodingFormatter(Formatter):
         self._decodes_all = schema_ids is not None or any(map(decoder.has_named_format, self._parts))
         self._lacks_registry = False
         self._census = SchemaCensus()
+        self._topics = TopicIdentities()
         self._first_plain_value: bytes | None = None
         self.parts, self.prints_headers = formatter.parts, formatter.prints_headers
         self.values_only = formatter.values_only and not self._decodes_all
         self.schema_header = framing.HEADERS[VALUE].encode() if self._parts else b""
+
+    def note_metadata(self, metadata: MetadataResponse) -> None:
+        """The schemas end with a topic: a registry that was reset together with it gives the same ids to others."""
+        if self._topics.follow(metadata):
+            self.decoder.forget_schemas()
 
     def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
         return self._formatter.records(topic, partition, append_time, records)

@@ -9,7 +9,7 @@ used, not their decoded form, unless the producer encodes anew.
 
 import binascii
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any
 
 from kcli.errors import Failure
@@ -17,7 +17,7 @@ from kcli.records.plan.console import Headers, ParsedRecord, PrintedPart
 from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text import exact_json
 from kcli.text.json_value import JsonValue
-from kcli.text.parse_timestamps import doubtful_number
+from kcli.text.parse_timestamps import LAST_LIKELY_MS, doubtful_number
 
 # Fields that the consumer prints, and that do not become part of the new record.
 IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count", "key_schema", "value_schema"})
@@ -27,6 +27,7 @@ SKIP_ADVICE = "--skip-message-on-error leaves such lines out."
 _NO_TIMESTAMP = -1
 _MAX_INT, _MAX_LONG = (1 << 31) - 1, (1 << 63) - 1
 _MAX_EXACT_FLOAT = 1 << 53
+CheckSchemas = Callable[[ParsedRecord, Mapping[str, Any], int], Iterable[str]]
 
 
 class JsonRecordParser:
@@ -34,11 +35,15 @@ class JsonRecordParser:
 
     keeps_partitions  whether the partition of a line is used
     encoded           which of "key" and "value" will be encoded: these are returned as JSON text
+    check_schemas     gets the record, the fields and the number of a line that names a schema, and returns warnings
     """
 
     plain = False
 
-    def __init__(self, *, keeps_partitions: bool = True, encoded: Collection[str] = ()) -> None:
+    def __init__(
+        self, *, keeps_partitions: bool = True, encoded: Collection[str] = (), check_schemas: CheckSchemas | None = None
+    ) -> None:
+        self._check_schemas = check_schemas
         self.splitter = LineSplitter(None)
         self._keeps_partitions, self._encoded = keeps_partitions, encoded
         self._has_doubted_timestamp = False
@@ -64,7 +69,7 @@ class JsonRecordParser:
         if not fields.keys() & {"value", "value_base64", "value_decoded"}:
             raise _invalid(number, 'has no value: write "value": null for a record without one')
         timestamp_ms = _timestamp(fields, number)
-        return ParsedRecord(
+        record = ParsedRecord(
             self._part(fields, "key", number),
             self._part(fields, "value", number),
             _headers(fields.get("headers"), number),
@@ -73,6 +78,9 @@ class JsonRecordParser:
             {name: _printed_part(fields, name, number) for name in self._encoded if f"{name}_decoded" in fields},
             () if timestamp_ms is None or _is_printed(fields) else self._timestamp_warnings(timestamp_ms, number),
         )
+        if self._check_schemas and ("key_schema" in fields or "value_schema" in fields):
+            return record._replace(warnings=(*record.warnings, *self._check_schemas(record, fields, number)))
+        return record
 
     def _timestamp_warnings(self, timestamp_ms: int, number: int) -> tuple[str, ...]:
         doubt = None if self._has_doubted_timestamp else doubtful_number(timestamp_ms)
@@ -80,6 +88,8 @@ class JsonRecordParser:
             return ()
         self._has_doubted_timestamp = True
         advice = "The topic's retention may soon delete such records. A time in seconds needs three more zeros."
+        if timestamp_ms > LAST_LIKELY_MS:
+            advice = f"The topic's retention.ms does not delete such records. {doubt.advice}"
         return (f"Warning: in line {number}, the timestamp {doubt.message}\n{advice}",)
 
     def _part(self, fields: Mapping[str, JsonValue], name: str, number: int) -> bytes | None:

@@ -19,7 +19,21 @@ class TopicIdentities:
 
     def check(self, metadata: MetadataResponse) -> None:
         """Raise Replaced if a topic has another id than before. Brokers before Kafka 2.8 have no topic ids."""
-        for topic in metadata.topics:
-            has_id = not topic.error_code and topic.topic_id != ZERO_UUID
-            if topic.name and has_id and self._topic_ids.setdefault(topic.name, topic.topic_id) != topic.topic_id:
-                raise Replaced(f"Topic {topic.name} was deleted and created again while this command ran.")
+        for name, topic_id in _topic_ids(metadata).items():
+            if self._topic_ids.setdefault(name, topic_id) != topic_id:
+                raise Replaced(f"Topic {name} was deleted and created again while this command ran.")
+
+    def follow(self, metadata: MetadataResponse) -> bool:
+        """Remember the present ids instead, and return whether a topic has been replaced."""
+        topic_ids = _topic_ids(metadata)
+        is_replaced = any(self._topic_ids.get(name, topic_id) != topic_id for name, topic_id in topic_ids.items())
+        self._topic_ids |= topic_ids
+        return is_replaced
+
+
+def _topic_ids(metadata: MetadataResponse) -> dict[str, UUID]:
+    return {
+        topic.name: topic.topic_id
+        for topic in metadata.topics
+        if topic.name and not topic.error_code and topic.topic_id != ZERO_UUID
+    }

@@ -82,7 +82,7 @@ def check_last(count: int | None) -> None:
 def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None) -> int:
     """Parse a time, and print notes about it. Raises Setup.
 
-    changes        the time decides what is written or deleted: a number that means 1970 is refused, not warned of
+    changes        the time decides what is written or deleted: a number in another unit is rejected, not warned of
     offset_option  the option of the command that takes an offset instead
     """
     moment = timestamps.parse_timestamp(text, options.now_ms())

@@ -8,12 +8,13 @@ import json
 import re
 import ssl
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any, TypeVar
 from urllib.parse import quote, urlencode
 from urllib.request import Request
 
+from kcli.client.connection.registry_settings import RegistryIdentity
 from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, RegistryUnreachable, Schema, SchemaVersion
 from kcli.records.registry.login import USER_INFO, RegistryLogin
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
@@ -44,11 +45,11 @@ class RegistryClient:
 
     All requests raise RegistryRefused and RegistryUnreachable. Several threads may use one client.
 
-    approve_change  gets the registry's addresses before a request that does more than read, and raises to prevent it
+    approve_change  gets the registry's identity before a request that does more than read, and raises to prevent it
     """
 
     def __init__(
-        self, settings: Mapping[str, str], approve_change: Callable[[Sequence[str]], None] = lambda urls: None
+        self, settings: Mapping[str, str], approve_change: Callable[[RegistryIdentity], None] = lambda identity: None
     ) -> None:
         self._login, self._approve_change = RegistryLogin(settings), approve_change
         self.url = self._login.urls[0]  # the instance that answered last
@@ -166,7 +167,14 @@ class RegistryClient:
 
     def approve_change(self) -> None:
         """Return if this registry may be changed. Raises ChangeRefused."""
-        self._approve_change(self._login.urls)
+        self._approve_change(RegistryIdentity(self._login.urls, self.kafka_cluster_id))
+
+    def kafka_cluster_id(self) -> str | None:
+        """The id of the cluster that stores the schemas; None if the registry does not say, or not to this user."""
+        try:
+            return self._read(lambda ids: str(ids["scope"]["clusters"]["kafka-cluster"]), "GET", "/v1/metadata/id")
+        except (RegistryRefused, RegistryUnreachable):
+            return None
 
     def request(self, method: str, path: str, body: object = None, **query: str | int | bool) -> Any:
         """Send any request, and return the JSON of its response. Parameters that are False or empty are left out."""

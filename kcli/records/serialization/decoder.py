@@ -112,6 +112,10 @@ class RecordDecoder:
         """
         return None if data is None else self._decode(VALUE, data, headers, topic, is_shown)
 
+    def forget_schemas(self) -> None:
+        """For when the registry may be a new one, whose ids mean other schemas."""
+        self._schemas.forget()
+
     def problems(self) -> list[str]:
         """Sentences for the end of a run: how many keys and values could not be decoded, or only in part, and why."""
         lines = [line for failure in self._outages for line in failure.lines]

@@ -38,6 +38,8 @@ WRAPPERS = frozenset(
 AS_TEXT = frozenset({"google.protobuf.Timestamp", "google.protobuf.Duration", FIELD_MASK})
 SHORT_FORMS = frozenset({ANY, DECIMAL, STRUCT, VALUE, LIST_VALUE, *WRAPPERS, *AS_TEXT})
 ODD_FIELD = "a field that Protobuf's JSON mapping cannot express, such as a time beyond the year 9999"
+# In a Value, "Infinity" is a string. So a number that is not finite is an object with this field.
+NUMBER_FIELD = "@number"
 CACHED_MESSAGES = 4_096
 Convert = Callable[[Any], JsonValue]
 _PRINT_ERRORS = (json_format.Error, TypeError, ValueError, DecodeError, Undecodable)
@@ -118,6 +120,8 @@ def _odd_form(style: _Style, message: Any) -> JsonValue:
         return [_message(style, item) for item in message.values]
     if name == VALUE:
         ((field, content),) = message.ListFields()
+        if field.name == "number_value" and style.notation is Notation.READABLE:
+            return {NUMBER_FIELD: json_values.from_double(content)}
         return _item_converter(field, style)(content)
     return _fields_converter(message.DESCRIPTOR, style)(message)
 
@@ -239,6 +243,7 @@ def _fill(message: Any, value: JsonValue) -> None:
         _fill_odd_form(message, value)
     elif descriptor.full_name in SHORT_FORMS and descriptor.full_name != DECIMAL:
         _parse(message, value)
+        _restore_numbers(message, value)
     elif not isinstance(value, dict):
         json_values.refuse(f"an object ({descriptor.full_name})", value)
     else:
@@ -247,6 +252,24 @@ def _fill(message: Any, value: JsonValue) -> None:
                 _fill_field(message, name, content)
             except InvalidValue as error:
                 raise error.inside(name) from None
+
+
+def _restore_numbers(message: Any, value: JsonValue) -> None:
+    """Let each object with NUMBER_FIELD in a Struct, a ListValue or a Value become its number again."""
+    name = message.DESCRIPTOR.full_name
+    if name == VALUE and isinstance(value, dict):
+        if value.keys() == {NUMBER_FIELD} and (text := str(value[NUMBER_FIELD])) in json_values.NOT_FINITE:
+            message.number_value = json_values.NOT_FINITE[text]
+        else:
+            _restore_numbers(message.struct_value, value)
+    elif name == VALUE and isinstance(value, list):
+        _restore_numbers(message.list_value, value)
+    elif name == STRUCT and isinstance(value, dict):
+        for key, item in value.items():
+            _restore_numbers(message.fields[key], item)
+    elif name == LIST_VALUE and isinstance(value, list):
+        for item_message, item in zip(message.values, value, strict=True):
+            _restore_numbers(item_message, item)
 
 
 def _fill_odd_form(message: Message, value: dict[str, JsonValue]) -> None:

@@ -75,6 +75,11 @@ class SchemaCache:
                 unframe = self._schemas.get(place) or self._load(*place)
         return unframe(frame)
 
+    def forget(self) -> None:
+        """Fetch each schema again when it is next needed."""
+        with self._lock:
+            self._schemas, self._compiled, self._unusable = {}, {}, {}
+
     def _load(self, topic: str, part: str, schema_id: SchemaId) -> Unframe:
         if self._clock() >= self._retry_at_s:
             self._unusable, self._outage = {}, None

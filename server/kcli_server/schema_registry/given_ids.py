@@ -45,9 +45,13 @@ class GivenIds:
         for context, schema_id in ids_by_context.items():
             self.highest[context] = max(self.highest.get(context, 0), schema_id)
 
+    def note_deletion(self) -> None:
+        """There is no topic, so all ids that were given are lost."""
+        self.lost = dict(self.highest)
+
     def note_topic(self, topic_id: str) -> None:
         if self._topic_id not in (None, topic_id) and self.highest:
-            self.lost = dict(self.highest)
+            self.note_deletion()
             logger.error(
                 "_schemas was deleted with all schemas: its topic id is %s, and was %s. Records that name them cannot "
                 "be decoded until they are imported again. New schemas get ids above these, by context: %s",

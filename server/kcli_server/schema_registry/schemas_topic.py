@@ -116,9 +116,28 @@ class SchemasTopic:
         request = FetchRequest(max_wait_ms=LEADER_WAIT_MS, min_bytes=1, max_bytes=1, topics=topics)
         await self._waits.request(_leader(topic), FETCH, request, ATTEMPT_MS)
 
-    async def catch_up(self) -> None:
-        """Replay all that was committed before this call. The topic is created if it does not exist."""
-        await self._catch_up_with(self._broker.image.topics.get(TOPIC) or await self._create())
+    async def catch_up(self, *, create: bool = False) -> None:
+        """Replay all that was committed before this call. Without the topic, the state is empty.
+
+        create  whether to create the topic if it does not exist
+        """
+        topic = self._broker.image.topics.get(TOPIC)
+        if topic is None and not create:
+            await self._confirm_absence()
+        else:
+            await self._catch_up_with(topic or await self._create())
+
+    async def _confirm_absence(self) -> None:
+        """Only the controller knows: another node may have created the topic and confirmed a schema just now."""
+        row = await self._broker.topic_creation.validate(CreatableTopic(TOPIC, 1, 1))
+        if row.error_code:
+            raise Rejected(ErrorCode(row.error_code), f"It is not known to this broker: {row.error_message}")
+        async with self._reading:
+            if TOPIC in self._broker.image.topics:
+                raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "It is being created")
+            self._topic_id = self._awaited = None
+            self._given_ids.note_deletion()
+            self._start_anew()
 
     async def _catch_up_with(self, topic: Topic) -> None:
         reader = LeaderReader(self._reads, _leader(topic), topic, 0)
@@ -241,7 +260,8 @@ def _leader(topic: Topic) -> NodeId:
         raise UnusableTopic(
             f"{TOPIC} has {len(topic.partitions)} partitions, and the registry needs exactly one. Deleting it loses "
             f"all schemas, so save them first: kcli copy {TOPIC} --to-topic schemas-backup --create. Then delete it "
-            "(--yes), let a request to the registry create it, and bring them back before anybody registers a schema: "
+            "(--yes), create it with one partition and cleanup.policy=compact, and bring them back before anybody "
+            "registers a schema: "
             f"kcli copy schemas-backup --partition 0 --to-topic {TOPIC}"
         )
     if topic.partitions[0].leader == NO_LEADER:

@@ -135,7 +135,7 @@ class SchemaRegistry:
         async def attempt() -> Decision:
             nonlocal unconfirmed
             while True:
-                await self._topic.catch_up()
+                await self._topic.catch_up(create=True)
                 if unconfirmed is not None and self._topic.was_appended():
                     return unconfirmed
                 unconfirmed = decide()

@@ -70,11 +70,16 @@ class AutoTopicCreation:
         for creation in self._pending.values():
             creation.answer.cancel()
 
-    async def _ask(self, topics: Sequence[CreatableTopic]) -> dict[str, CreatableTopicResult]:
+    async def validate(self, topic: CreatableTopic) -> CreatableTopicResult:
+        """What the controller would answer to the creation of a topic. Nothing is created."""
+        return (await self._ask([topic], validate_only=True))[topic.name]
+
+    async def _ask(
+        self, topics: Sequence[CreatableTopic], *, validate_only: bool = False
+    ) -> dict[str, CreatableTopicResult]:
+        request = CreateTopicsRequest(topics, validate_only=validate_only)
         try:
-            response = await self._channel.request(
-                CREATE_TOPICS, CreateTopicsRequest(topics), timeout_ms=0, answer_ms=ANSWER_MS
-            )
+            response = await self._channel.request(CREATE_TOPICS, request, timeout_ms=0, answer_ms=ANSWER_MS)
         except Rejected as e:  # the controller refuses the whole request, or none is active
             refused = CreatableTopicResult(error_code=e.code, error_message=e.message)
             return {topic.name: refused for topic in topics}

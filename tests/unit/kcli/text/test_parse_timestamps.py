@@ -18,7 +18,8 @@ NOW = MS + 10
 @given(st.integers(-(10**12), 10**13), st.integers(-18 * 60, 18 * 60))
 def test_iso_timestamps_are_parsed(ms: int, zone_minutes: int) -> None:
     time = (EPOCH + timedelta(milliseconds=ms)).astimezone(timezone(timedelta(minutes=zone_minutes)))
-    assert parse_timestamp(time.isoformat(timespec="milliseconds"), NOW) == TypedTimestamp(ms)
+    expected = TypedTimestamp(max(ms, 0), is_before_1970=ms < 0)
+    assert parse_timestamp(time.isoformat(timespec="milliseconds"), NOW) == expected
 
 
 @pytest.mark.parametrize(
@@ -119,7 +120,7 @@ def test_every_number_that_means_1970_is_in_doubt(number: int) -> None:
     assert doubt.advice.endswith(f" For an offset, use --to-offset {number}.")
 
 
-@given(st.integers(-(2**63), 0) | st.integers(10**12, 10**13))
+@given(st.integers(-(2**63), 0) | st.integers(10**12, 10**13 - 1))
 def test_special_values_and_times_of_our_days_are_not_in_doubt(number: int) -> None:
     assert doubtful_number(number) is None
 
@@ -135,3 +136,27 @@ def test_the_advice_for_seconds_and_dates_is_the_time_that_was_meant(seconds: in
 @pytest.mark.parametrize("text", ["1970-01-02", "1970-01-01T00:00:01Z", "now", "-5m", "-2", "0", "latest"])
 def test_only_a_bare_number_is_in_doubt(text: str) -> None:
     assert doubtful_text(text) is None
+
+
+@pytest.mark.parametrize(
+    ("number", "year", "advice"),
+    [
+        (1798275395000000, 58955, "If it is in microseconds, write 1798275395000, which is 2026-12-26T08:56:35Z."),
+        (1798275395000000000, 56987048, "If it is in nanoseconds, write 1798275395000, which is 2026-12-26T08:56:35Z."),
+        (17982753950000, 2539, "Write a time as 2026-01-31T12:00"),
+    ],
+)
+def test_a_number_with_too_many_digits_is_in_doubt(number: int, year: int, advice: str) -> None:
+    doubt = doubtful_number(number, "--before-offset")
+    assert doubt.message.startswith(f"{number} means the year {year}:")
+    assert doubt.advice.startswith(advice)
+
+
+@pytest.mark.parametrize("text", ["-99999999w", "1969-12-31T23:59:59.999", "1970-01-01T00:00+01:00"])
+def test_a_time_before_1970_never_becomes_a_special_value_of_the_protocol(text: str) -> None:
+    """-1 would mean the end of a log, and delete-records would delete all of it."""
+    timestamp = parse_timestamp(text, now_ms=1_798_275_395_000)
+    assert timestamp.ms == 0
+    assert timestamp_notes(text, timestamp, 0, 0) == (
+        f"{text} is before 1970, where Kafka's timestamps begin. It counts as 1970-01-01.",
+    )

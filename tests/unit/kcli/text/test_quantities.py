@@ -25,7 +25,7 @@ seeded = settings(derandomize=True, database=None, deadline=None)
 def test_a_duration_means_the_same_in_options_manifests_and_forms(parts: list[tuple[int, str, str]], gap: str) -> None:
     text = gap.join(f"{number}{blank}{unit}" for number, blank, unit in parts)
     duration_ms = sum(number * DURATION_UNITS[unit] for number, _, unit in parts)
-    assert parse_timestamp(f"-{text}", now_ms=0) == TypedTimestamp(-duration_ms)
+    assert parse_timestamp(f"-{text}", now_ms=duration_ms + 5) == TypedTimestamp(5)
     assert exact_setting("retention.ms", text, "long") == str(duration_ms)
     assert milliseconds(text) == duration_ms
 

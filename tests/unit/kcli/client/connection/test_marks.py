@@ -6,6 +6,7 @@ import pytest
 
 from kcli.client.connection import contexts
 from kcli.client.connection.marks import PROTECTED, READ_ONLY, Mark, applicable_mark, stored_marks
+from kcli.client.connection.registry_settings import RegistryIdentity
 
 ADDRESS, OTHER_ADDRESS = ("kafka-1", 9092), ("10.0.0.1", 9092)
 PROD = Mark(READ_ONLY, "prod", "id-1", (ADDRESS,))
@@ -49,3 +50,29 @@ def test_marks_are_found_in_any_file(text, encoding, marks, tmp_path, monkeypatc
     path.parent.mkdir()
     path.write_text(f'[contexts.prod]\nbootstrap-server = "kafka-1:9092"\n{text}\n', encoding)
     assert stored_marks() == marks
+
+
+REGISTRY = PROD._replace(registries=frozenset({"http://127.0.0.1:80", "https://registry.invalid/prod"}))
+
+
+@pytest.mark.parametrize(
+    ("url", "cluster_id", "mark"),
+    [
+        ("http://LOCALHOST/", None, REGISTRY),
+        ("http://user:secret@127.1:80", None, REGISTRY),
+        ("https://registry.invalid.:443/prod", None, REGISTRY),
+        ("http://localhost:8082", "id-1", REGISTRY),
+        ("http://localhost:8082", "id-2", None),
+        ("https://registry.invalid/test", None, None),
+    ],
+)
+def test_a_registry_is_recognized_by_its_address_or_its_cluster(url, cluster_id, mark):
+    registry = RegistryIdentity((url,), lambda: cluster_id)
+    assert applicable_mark([REGISTRY], "dev", [OTHER_ADDRESS], lambda: "id-2", registry) == mark
+
+
+def test_only_a_context_of_the_same_cluster_can_relax_the_mark_of_a_registry():
+    registry = RegistryIdentity(("http://127.0.0.1",), lambda: None)
+    staging = Mark(PROTECTED, "staging", "id-2", (OTHER_ADDRESS,))
+    assert applicable_mark([staging, ADMIN, REGISTRY], "staging", [OTHER_ADDRESS], never_asked, registry) == REGISTRY
+    assert applicable_mark([staging, ADMIN, REGISTRY], "admin", [ADDRESS], never_asked, registry) == ADMIN

@@ -20,7 +20,7 @@ NAMES = {name for _, name, *_ in ALL.values()}
 
 
 class ReadOnly:
-    def approve_change(self, connection, registry_urls):
+    def approve_change(self, connection, registry):
         raise ChangeRefused("read-only")
 
 

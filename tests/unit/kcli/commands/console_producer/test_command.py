@@ -105,6 +105,13 @@ def test_a_partition_that_does_not_exist_is_refused(kcli: Kcli) -> None:
     assert (code, kcli.produce("--input json --ignore-partitions", line)) == (1, (b"", "", 0))
 
 
+def test_a_line_for_a_partition_that_does_not_exist_can_be_skipped(kcli: Kcli) -> None:
+    lines = b'{"value":"a"}\n{"value":"b","partition":7}\n{"value":"c"}\n'
+    _, err, code = kcli.produce("--input json --skip-message-on-error", lines)
+    assert (err, code) == ("Line 2 is for partition 7, and topic t has only 1 (left out)\n", 0)
+    assert kcli.cluster.values() == [b"a", b"c"]
+
+
 def test_sync_sends_one_record_at_a_time(kcli: Kcli) -> None:
     assert kcli.produce("--sync", b"a\nb\nc\n")[2] == 0
     assert len(kcli.cluster.logs["t", 0].batches) == 3

@@ -6,7 +6,7 @@ import struct
 import pytest
 
 from kcli.commands.dead_letters import plan, render
-from kcli.commands.dead_letters.key_history import KeyHistory
+from kcli.commands.dead_letters.key_history import KeyHistory, is_superseded_in_topic
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, OffsetSet
 from kcli.errors import Usage
 from kcli.records.plan.dead_letter_headers import Cause, HeaderReader
@@ -176,3 +176,17 @@ def test_a_replay_never_changes_what_a_compacted_topic_says_about_a_key(seed: in
         for offset in (record.offset, None):
             is_superseded = history.supersedes(Letter(0, record, Cause(offset=offset)), record)
             assert is_superseded == (latest[record.key].value != record.value)
+
+
+@pytest.mark.parametrize(
+    ("timestamp_ms", "value", "is_superseded"),
+    [(200, b"new", True), (200, None, True), (200, b"old", False), (50, b"older", False)],
+)
+def test_a_key_that_has_moved_to_another_partition_is_compared_by_time(timestamp_ms, value, is_superseded) -> None:
+    """The topic got more partitions, after the record failed or before."""
+    record = Record(0, 100, b"k", b"old")
+    histories = [KeyHistory({b"k"}, [0]), KeyHistory({b"k"}, []), KeyHistory({b"k"}, [])]
+    histories[0].add([record])
+    histories[2].add([Record(0, timestamp_ms, b"k", value)])
+    letter = Letter(0, record._replace(timestamp=300), Cause(partition=0, offset=0))
+    assert is_superseded_in_topic(histories, letter, letter.record) == is_superseded

@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.errors import Setup
-from kcli.manifests import files, kinds
+from kcli.manifests import files, kinds, yaml_nodes
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
@@ -162,3 +162,28 @@ def test_a_prune_keeps_its_own_login_and_that_of_the_brokers(login, before, afte
     plan = diff.make_plan(manifest, read(before).resources, prune=True)
     refusals = pruning.with_safeguards(plan, manifest, login, Login("User:node", "SCRAM-SHA-512")).refusals
     assert [refusal[: len(expected or "")] for refusal in refusals] == ([expected] if expected else [])
+
+
+@pytest.fixture
+def linked_directory(place):
+    place.write('topics:\n  orders.new: {}\nmanages: {topics: ["orders.*"]}\n', "kafka/base.yaml")
+    place.write("topics:\n  orders.old: {}\n", "shop/topics.yaml")
+    (place.home / "kafka/shop").symlink_to("../shop")
+    return place.home / "shop"
+
+
+def test_what_a_linked_directory_declares_is_not_pruned(place, linked_directory):
+    assert "orders.old" not in place.manifest("diff", "kafka", "--prune")[0]
+
+
+def test_a_directory_is_read_once_however_many_links_lead_to_it(place, linked_directory):
+    (linked_directory / "back").symlink_to("../kafka")
+    (place.home / "kafka/twice").symlink_to("../shop")
+    kafka = place.home / "kafka"
+    assert yaml_nodes.files_of(str(kafka)) == [f"{kafka}/base.yaml", f"{kafka}/shop/topics.yaml"]
+
+
+def test_a_link_whose_directory_is_missing_prunes_nothing(place, linked_directory):
+    linked_directory.rename(place.home / "moved")
+    _, err, code = place.manifest("apply", "kafka", "--prune", "--yes")
+    assert (code, "kafka/shop is a link to ../shop, which does not exist" in err) == (1, True)

@@ -136,3 +136,17 @@ def test_merged_runs_can_be_compared_and_plotted(kcli: Kcli, tool: str, tmp_path
     assert (json.loads(out)["records"], code) == (100, 0)
     assert run(["perf", "compare", str(first), str(both)], None, tmp_path)[1:] == ("", 0)
     assert run(["perf", "plot", str(both)], None, tmp_path)[1:] == ("", 0)
+
+
+@pytest.mark.parametrize("command", ["merge", "compare"])
+@pytest.mark.parametrize(
+    ("field", "number"),
+    [("records", 10**400), ("elapsed_ms", 1e308), ("started_ms", 10**30)],
+    ids=lambda value: str(value)[:10],
+)
+def test_a_number_that_no_run_has_is_named(command: str, field: str, number: float, tmp_path: Path) -> None:
+    (tmp_path / "a.json").write_text(json.dumps(result(0, 2, 10)))
+    (tmp_path / "b.json").write_text(json.dumps(result(500, 2, 10) | {field: number}))
+    _, err, code = run(["perf", command, "b.json", "a.json"], None, tmp_path)
+    assert (code, err.splitlines()[0]) == (1, "b.json is invalid")
+    assert err.splitlines()[1].startswith(f"{field}: 1")

@@ -252,3 +252,47 @@ def test_a_signal_ends_a_running_query_and_leaves_no_files(node, tmp_path):
 def test_an_error_in_the_middle_of_a_result_is_a_message(sql):
     _, err, code = sql("SELECT if(range < 200000, '1', 'x')::INTEGER FROM range(300000)", "--output", "json")
     assert (err.splitlines()[0], code) == ("Conversion Error: Could not convert string 'x' to INT32", 1)
+
+
+@pytest.fixture(scope="module")
+def amounts(node):
+    rows = ({"a": 9, "d": {"x": 9, "t": "b"}}, {"a": 100.5, "d": {"x": 100.5, "t": "a"}}, {"a": "20", "d": {"x": 20}})
+    write(node, "amounts", ({"value": json.dumps(row)} for row in rows))
+
+
+KEPT = "CREATE TABLE z AS SELECT value.a AS a, value.d AS d, value AS v FROM amounts;"
+
+
+@pytest.mark.usefixtures("amounts")
+@pytest.mark.parametrize(
+    "statements",
+    [
+        "SELECT max(value.d->'x') FROM amounts",
+        "SELECT value.d->>'x' AS x FROM amounts ORDER BY x",
+        "WITH w AS (SELECT value->'$.d.x' AS x FROM amounts) SELECT min(DISTINCT x) FROM w",
+        f"{KEPT} SELECT max(a) FROM z",
+        f"{KEPT} SELECT max(d->'x') FROM z",
+        f"{KEPT} SELECT a FROM z ORDER BY 1",
+        f"{KEPT} SELECT rank() OVER (ORDER BY y.v.a) FROM z AS y",
+        f"{KEPT} SELECT count(*) FROM z AS l JOIN z AS r ON l.a < r.a",
+    ],
+)
+def test_json_numbers_are_never_sorted_as_texts(sql, statements):
+    _, err, code = sql(statements)
+    assert (code, "comes from JSON, so SQL would compare its numbers as texts." in err) == (1, True)
+
+
+@pytest.mark.usefixtures("amounts")
+@pytest.mark.parametrize(
+    ("statements", "result"),
+    [
+        ("SELECT max(TRY_CAST(value.d->'x' AS DOUBLE)) FROM amounts", "100.5"),
+        ("SELECT max((value.d->>'x')::VARCHAR) FROM amounts", "9.0"),
+        ("SELECT max(value.d->>'t') FROM amounts", "b"),
+        (f"{KEPT} SELECT count(*) FROM z WHERE a > 10", "2"),
+        (f"{KEPT} SELECT max(d.x) FROM z", "100.5"),
+    ],
+)
+def test_json_that_is_cast_or_has_no_numbers_can_be_sorted(sql, statements, result):
+    out, _, code = sql(statements, "--output", "csv")
+    assert (out.split()[-1], code) == (result, 0)

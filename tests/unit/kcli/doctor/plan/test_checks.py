@@ -7,7 +7,7 @@ import pytest
 from kcli.client.model import Broker, Cluster, Partition, Quorum, QuorumReplica, Topic, TopicDescription
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.doctor import plan as doctor
-from kcli.doctor import render
+from kcli.doctor import processes, render
 from kcli.doctor.model import (
     CRITICAL,
     NO_ANSWER,
@@ -277,3 +277,14 @@ def test_names_are_escaped_in_text_and_quoted_in_commands() -> None:
     assert printable(name) == r"a'b\x1b[2J; rm \u202e"
     assert line(["--group", name]) == r"kcli --group $'a\'b\x1b[2J; rm \xe2\x80\xae'"
     assert line(["--group", "x; rm"]) == "kcli --group 'x; rm'"
+
+
+def test_stray_logs_are_reported_with_their_size(tmp_path) -> None:
+    for name in ("a-0.1f-stray", "a-1.2e-stray", "b-0"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "0.log").write_bytes(bytes(1000))
+    server = BrokerProcess(1, 77, None, None, processes.stray_logs([str(tmp_path), str(tmp_path / "elsewhere")]))
+    assert findings("machine", machine=LocalMachine((server,))) == [
+        "note: Broker 1 keeps 2.0 kB in 2 stray logs, from topics that were deleted while it was down.",
+        f"No broker reads or deletes them. To remove them: rm -r {tmp_path}/*-stray",
+    ]

@@ -156,7 +156,7 @@ def test_other_bytes_are_refused():
         ("at { seconds: 1700000000000 }", {"at": {"seconds": "1700000000000", "nanos": 0}}),
         ("took { seconds: 1 nanos: -1 }", {"took": {"seconds": "1", "nanos": -1}}),
         ('mask { paths: "orderId" }', {"mask": {"paths": ["orderId"]}}),
-        ('extra { fields { key: "a" value { number_value: nan } } }', {"extra": {"a": "NaN"}}),
+        ('extra { fields { key: "a" value { number_value: nan } } }', {"extra": {"a": {"@number": "NaN"}}}),
         ('detail { type_url: "a/shop.Order" value: "\\377" }', {"detail": {"@type": "a/shop.Order", "@bytes": "/w=="}}),
     ],
 )
@@ -164,6 +164,19 @@ def test_an_odd_field_does_not_hide_the_others(text, value):
     remarks = []
     assert codec_of("Known").decode(written("Known", f"{text} count {{}}"), remarks.append) == value | {"count": 0}
     assert remarks == [ODD_FIELD]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "anything { number_value: inf }",
+        'anything { string_value: "Infinity" }',
+        'extra { fields { key: "a" value { list_value { values { number_value: -inf } values { bool_value: 1 } } } } }',
+    ],
+)
+def test_a_number_in_a_value_stays_a_number_and_a_string_a_string(text):
+    data = written("Known", text)
+    assert codec_of("Known").encode(codec_of("Known").decode(data)) == data
 
 
 def test_a_text_that_is_not_utf8_does_not_hide_the_other_fields():

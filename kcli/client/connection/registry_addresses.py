@@ -1,0 +1,43 @@
+"""Whether two URLs lead to the same schema registry, however its host and port are spelled."""
+
+import ipaddress
+import socket
+from urllib.parse import urlsplit
+
+DEFAULT_PORTS = {"http": 80, "https": 443}
+THIS_MACHINE = "localhost"
+
+
+def is_same_instance(url: str, other_url: str) -> bool:
+    """The URLs are in the form of `registry_settings.instances`.
+
+    Unrelated host names are not compared by their IP addresses: many registries may share one load balancer.
+    """
+    try:
+        (host, *place), (other_host, *other_place) = _host_and_place(url), _host_and_place(other_url)
+    except ValueError:  # a context may have an invalid URL; commands that use it report that
+        return url == other_url
+    if place != other_place or host == other_host:
+        return place == other_place
+    shorter, longer = sorted((host, other_host), key=len)
+    may_be_alias = _is_address(host) or _is_address(other_host) or longer.startswith(f"{shorter}.")
+    return may_be_alias and not _addresses(host).isdisjoint(_addresses(other_host))
+
+
+def _host_and_place(url: str) -> tuple[str, int | None, str]:
+    parts = urlsplit(url)
+    return (parts.hostname or "").removesuffix("."), parts.port or DEFAULT_PORTS.get(parts.scheme), parts.path
+
+
+def _is_address(host: str) -> bool:
+    return host == THIS_MACHINE or ":" in host or host.replace(".", "").isdigit()
+
+
+def _addresses(host: str) -> set[str]:
+    """The IP addresses of a host, with THIS_MACHINE for those of the loopback; empty if its name does not resolve."""
+    try:
+        rows = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+    except (OSError, UnicodeError):
+        return set()
+    addresses = (ipaddress.ip_address(socket_address[0]) for *_, socket_address in rows)
+    return {THIS_MACHINE if address.is_loopback or address.is_unspecified else str(address) for address in addresses}

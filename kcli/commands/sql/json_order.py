@@ -1,0 +1,100 @@
+"""Rejects a statement that would sort JSON numbers as texts, as DuckDB does: 9 would be greater than 100.
+
+`column_types` prevents that for the fields of topics. This finds the rest by asking DuckDB: the results of -> and ->>,
+and the JSON columns of tables that earlier statements have created.
+"""
+
+from collections.abc import Collection, Iterator
+
+import duckdb
+from sqlglot import exp
+
+from kcli.commands.sql.database import Database
+from kcli.commands.sql.field_usage import sorted_by
+from kcli.errors import Failure
+from kcli.report import printable
+
+_CHOOSING = (exp.Min, exp.Max, exp.Greatest, exp.Least, exp.Median, exp.Quantile)
+_COMPARING = (exp.GT, exp.GTE, exp.LT, exp.LTE, exp.Between)
+# Texts that look like numbers count only beside real numbers. A single number has no wrong order.
+_HAS_NUMBERS = """
+    SELECT bool_or(json_type(item) IN ('BIGINT', 'UBIGINT', 'DOUBLE')) AND count(TRY_CAST(item->>'$' AS DOUBLE)) > 1
+    FROM ({})
+"""
+
+
+def check_order(database: Database, tree: exp.Expr, tables: Collection[str]) -> None:
+    """Raise Failure if the statement orders JSON numbers. It is not checked if it reads more than these `tables`."""
+    known_names = {name.lower() for name in (*tables, *(cte.alias for cte in tree.find_all(exp.CTE)))}
+    # A file or a table function may be a pipe, which can be read only once.
+    sources = (table for table in tree.find_all(exp.Table) if table.find_ancestor(exp.Select))
+    if any(table.name.lower() not in known_names for table in sources):
+        return
+    for operand in _ordered_operands(tree):
+        if (query := _values_of(operand)) and _has_json_numbers(database, query):
+            typed = printable(operand.sql("duckdb"))
+            raise Failure(
+                f"{typed} comes from JSON, so SQL would compare its numbers as texts.",
+                f"Write TRY_CAST({typed} AS DOUBLE) for its numbers, or ({typed})::VARCHAR for texts.",
+            )
+
+
+def _ordered_operands(tree: exp.Expr) -> Iterator[exp.Expr]:
+    for node in tree.walk():
+        operands: list[exp.Expr] = []
+        if isinstance(node, exp.Ordered):
+            operands = _sort_keys(node)
+        elif isinstance(node, exp.ArgMin | exp.ArgMax):
+            operands = [node.expression]
+        elif isinstance(node, (*_CHOOSING, *_COMPARING)):
+            operands = list(node.iter_expressions())
+        # Beside a number, DuckDB converts JSON to a number.
+        if isinstance(node, _COMPARING) and any(operand.is_number for operand in operands):
+            continue
+        for operand in operands:
+            values = operand.expressions if isinstance(operand, exp.Distinct) else [operand.unalias().unnest()]
+            yield from (value for value in values if not isinstance(value, exp.Literal))
+
+
+def _sort_keys(ordered: exp.Ordered) -> list[exp.Expr]:
+    """ORDER BY of a query may name the columns of its result."""
+    query = ordered.parent and ordered.parent.parent
+    if not isinstance(query, exp.Select):
+        return [ordered.this]
+    aliases = {column.alias.lower(): column for column in query.selects if column.alias}
+    return [
+        aliases.get(key.name.lower(), key) if isinstance(key, exp.Column) and not key.table else key
+        for key in sorted_by(ordered)
+    ]
+
+
+def _values_of(operand: exp.Expr) -> str | None:
+    """A query whose column `item` has the operand's values in the rows that its SELECT reads."""
+    select = operand.find_ancestor(exp.Select)
+    if select is None:
+        return None
+    value = operand.copy()
+    if isinstance(value, exp.JSONExtractScalar):
+        value = exp.JSONExtract(this=value.this, expression=value.expression)
+    query = exp.select(exp.paren(value).as_("item"))
+    clauses = select.copy().args
+    for clause in ("from_", "joins", "laterals"):
+        query.set(clause, clauses.get(clause))
+    if not isinstance(operand.find_ancestor(exp.Where, exp.Select), exp.Where):
+        query.set("where", clauses.get("where"))
+    definitions: list[exp.Expr] = []
+    scope: exp.Query | None = select
+    while scope is not None:
+        definitions[:0] = [cte.copy() for cte in scope.ctes]
+        scope = scope.find_ancestor(exp.Query)
+    query.set("with_", exp.With(expressions=definitions) if definitions else None)
+    return query.sql("duckdb")
+
+
+def _has_json_numbers(database: Database, query: str) -> bool:
+    try:
+        ((_, column_type, *_),) = database.execute(f"DESCRIBE {query}").fetchall()
+    except (duckdb.BinderException, duckdb.CatalogException, duckdb.ParserException, ValueError):
+        # The operand has no meaning outside of its place, or the statement has an error, which it reports itself.
+        return False
+    return column_type == "JSON" and database.execute(_HAS_NUMBERS.format(query)).fetchall() == [(True,)]
