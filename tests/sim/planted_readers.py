@@ -47,7 +47,7 @@ READER_BUGS = (
         "if not self.assigned or self.phase not in REBALANCING:",
         "if True:",
         "its last commit is refused, and the next member prints the same records",
-        6,
+        57,
     ),
     (
         "a-coordinator-that-was-down-stays-unknown",
