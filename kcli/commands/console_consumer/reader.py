@@ -13,7 +13,6 @@ from kcli.errors import SUCCESS, Failure
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 from kcli.records.plan.record_filter import RecordFilter
-from kcli.records.render import console as render
 
 # Joining a group or finding the start offsets may take so long, whatever --timeout-ms says: the topic is not idle then.
 START_TIMEOUT_MS = 5_000.0

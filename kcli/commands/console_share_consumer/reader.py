@@ -16,7 +16,6 @@ from kcli.commands.console_share_consumer.printer import SharePrinter
 from kcli.errors import FAILED, SUCCESS, Failure
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
-from kcli.records.render import console as render
 
 STDOUT = 1
 START_TIMEOUT_MS = 5_000.0  # joining the group may take so long, whatever --timeout-ms says: the topic is not idle then

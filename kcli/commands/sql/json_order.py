@@ -30,6 +30,9 @@ def check_order(database: Database, tree: exp.Expr, tables: Collection[str]) -> 
     sources = (table for table in tree.find_all(exp.Table) if table.find_ancestor(exp.Select))
     if any(table.name.lower() not in known_names for table in sources):
         return
+    for arrow in [node for node in tree.find_all(exp.Lambda) if node.this.is_string]:
+        # As the argument of a function, sqlglot takes column->'key' for a lambda.
+        arrow.replace(exp.JSONExtract(this=exp.Column(this=arrow.expressions[0]), expression=arrow.this))
     for operand in _ordered_operands(tree):
         if (query := _values_of(operand)) and _has_json_numbers(database, query):
             typed = printable(operand.sql("duckdb"))
