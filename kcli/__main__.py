@@ -18,6 +18,8 @@ def main() -> NoReturn:
     sys.stderr = _lenient_standard_error()
     called = os.path.basename(sys.argv[0])
     is_script = called.startswith(("kafka-", "connect-")) or called.endswith(".sh")
+    if is_script and not called.startswith("kafka-"):
+        called = f"{called.removesuffix('.sh')}.sh"  # connect-internal-topics is also the name of kcli's own command
     args = [called, *sys.argv[1:]] if is_script else sys.argv[1:]
     if args == ["--version"]:  # answered without importing the parser
         from kcli import KAFKA_VERSION, __version__

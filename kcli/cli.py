@@ -11,8 +11,9 @@ import click
 
 from kcli import KAFKA_VERSION, __version__
 from kcli.client.transport import request_trace
-from kcli.command_line import guesses, kafka_scripts
+from kcli.command_line import confluent_scripts, guesses, kafka_scripts
 from kcli.command_line.conventions import ALIASES
+from kcli.command_line.kafka_scripts import command_name
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
 from kcli.text import spelling
 
@@ -137,7 +138,7 @@ class Commands(click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         typed = args[0]
-        args = [_command_name(typed), *args[1:]]
+        args = [command_name(typed), *args[1:]]
         if ctx.resilient_parsing and self.get_command(ctx, args[0]) is None:
             return None, None, []  # a shell completes a word after something that is not a command, such as `help`
         name = args[0]
@@ -200,7 +201,7 @@ def run(args: Sequence[str], obj: Any = None) -> int:
 
     obj  opens an Admin for a Connection, in place of `client.connect`: tests pass a simulated cluster here
     """
-    with kafka_scripts.called_as(next((word for word in args if not word.startswith("-")), "")):
+    with kafka_scripts.running(args):
         return _run_and_explain(args, obj) if "--explain" in args else _run_and_report(args, obj)
 
 
@@ -208,7 +209,7 @@ def _run_and_explain(args: Sequence[str], obj: Any) -> int:
     from kcli.command_line import explain_refusals  # only with --explain
     from kcli.command_line.printing import print_safely
 
-    command = _command_name(next((word for word in args if not word.startswith("-")), ""))
+    command = command_name(next((word for word in args if not word.startswith("-")), ""))
     with explain_refusals.collect_refusals(ALIASES.get(command, command).partition(" ")[0]) as refusals:
         code = _run_and_report(args, obj)
     for line in refusals.lines(failed=code != SUCCESS):
@@ -278,24 +279,16 @@ def _normalize(args: Sequence[str]) -> list[str]:
     """Write `help topics` and `version` as options; `run-class`, Confluent's scripts and guesses as commands."""
     if args[:1] == ["help"]:
         return _normalize([*args[1:], "--help"])
-    if args and _command_name(args[0]) == "run-class":
+    if args and command_name(args[0]) == "run-class":
         return kafka_scripts.command_of_class(args[1:])
-    if args and "-console-" in (name := _command_name(args[0])):
-        from kcli.command_line import confluent_scripts
-
-        if name in confluent_scripts.COMMANDS:
-            return confluent_scripts.command_line(name, args[1:])
+    if args and (name := command_name(args[0])) in confluent_scripts.COMMANDS:
+        return confluent_scripts.command_line(name, args[1:])
     if args == ["version"]:
         return ["--version"]
     if not args or kafka_scripts.is_script_call() or "_KCLI_COMPLETE" in os.environ:
         return list(args)
     words = guesses.in_own_words(args, {*COMMANDS, *ALIASES})
     return [*words, "list"] if len(words) == 1 and words[0] in guesses.LISTS and sys.stdout.isatty() else words
-
-
-def _command_name(typed: str) -> str:
-    """The name of a command, which may be typed as Kafka's script, with or without its folder: bin/kafka-topics.sh."""
-    return typed.rpartition("/")[2].removeprefix("kafka-").removesuffix(".sh")
 
 
 def _current_folder_exists() -> bool:
@@ -357,12 +350,17 @@ def _report(failure: Failure, debug: bool) -> int:
 
         traceback.print_exception(failure)
     from kcli.command_line.printing import fit_notice, print_safely
+    from kcli.command_line.suggestions import failure_streams
 
+    out, err = failure_streams(failure)
     try:
-        print_safely(failure.message if failure.stdout else fit_notice(failure.message), err=not failure.stdout)
-    except OSError as error:  # the message belongs on standard output, which is full or closed
+        if out:
+            print_safely(out)
+    except OSError as error:  # standard output is full or closed
         _discard_output()
-        print_safely(f"{failure.message}\nCannot write: {error.strerror}", err=True)
+        print_safely(f"{out}\nCannot write: {error.strerror}", err=True)
+    if err:
+        print_safely(err if kafka_scripts.is_script_call() else fit_notice(err), err=True)
     advice = failure.advice
     if isinstance(failure, Refused) and failure.name.endswith(AUTHORIZATION_FAILED) and request_trace.tracer is None:
         advice = advice or "--explain says which ACL is missing."

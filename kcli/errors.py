@@ -33,6 +33,11 @@ class Failure(Exception):
         self.stdout = False  # Kafka prints failures with such a prefix on standard output
 
     @property
+    def original_message(self) -> str:
+        """The message without what callers have added to it."""
+        return str(self.args[0])
+
+    @property
     def lines(self) -> tuple[str, ...]:
         """The message, and the advice if there is one."""
         return (self.message, self.advice) if self.advice else (self.message,)
@@ -60,10 +65,20 @@ class ClusterChanged(Setup):
         )
 
 
+class NotAuthenticated(Setup):
+    """The handshake of TLS or SASL has failed. `exception` and `reason` are what Kafka's clients report."""
+
+    def __init__(self, message: str, advice: str | None = None, *, exception: str, reason: str) -> None:
+        super().__init__(message, advice)
+        self.exception = exception
+        self.reason = reason
+
+
 class Unreachable(Failure):
     """No broker answers, or not in time, or what answers is not a broker."""
 
     framed = False
+    waited_ms: int | None = None  # set if a command has waited for its first broker
 
 
 class HungUp(Unreachable):
@@ -110,6 +125,15 @@ class Refused(Failure):
         """Kafka's name of the code, e.g. TOPIC_ALREADY_EXISTS."""
         code = error_code(self.code)
         return code.name if code else f"ERROR_{self.code}"
+
+
+def causes(error: BaseException) -> list[BaseException]:
+    """An error, its cause, the cause of that, and so on."""
+    chain = [error]
+    # `raise error from error` makes an error its own cause.
+    while (cause := chain[-1].__cause__) is not None and cause not in chain:
+        chain.append(cause)
+    return chain
 
 
 def few_of(names: Collection[object], separator: str = ", ", most: int = FEW) -> str:

@@ -17,7 +17,7 @@ import click
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection, contexts, target
 from kcli.client.transport import request_trace
-from kcli.command_line import cluster_names, protection
+from kcli.command_line import cluster_names, protection, waiting
 from kcli.command_line.jopt_simple import CONTEXT, LONG
 from kcli.command_line.suggestions import CLUSTER_OPTIONS, cluster_options
 from kcli.errors import Failure, Setup
@@ -115,7 +115,7 @@ def connection(
             connection = connect_to(
                 address, command_config or old_config, command_property, controllers=only_controllers
             )
-            timeouts = {} if timeout_ms is None else _timeouts(arguments.pop("timeout"))
+            timeouts = {} if timeout_ms is None else _timeouts(arguments.pop(waiting.CONNECTION_TIMEOUT))
             connection = connection._replace(settings={**defaults, **timeouts, **connection.settings})
             if controllers:
                 arguments["controllers"] = bootstrap_controller is not None
@@ -157,7 +157,9 @@ _CONTROLLERS = click.option(
 
 def _timeout_option(default_ms: int) -> Decorator:
     help_text = f"How long a call may take. Default: {default_ms}."
-    return click.option("--timeout", type=LONG, default=default_ms, metavar="MS", help=help_text)
+    return click.option(
+        "--timeout", waiting.CONNECTION_TIMEOUT, type=LONG, default=default_ms, metavar="MS", help=help_text
+    )
 
 
 def _timeouts(timeout_ms: int) -> dict[str, str]:
@@ -191,6 +193,8 @@ def connect_to(
     if context is not None:
         context.meta[CLUSTER_OPTIONS] = target.options(*typed, controllers=controllers)
         cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
+        if not context.resilient_parsing:
+            connection = connection._replace(wait=waiting.broker_wait(context, connection.settings))
         connection = protection.use_connection(connection)
     if request_trace.tracer is not None:
         request_trace.tracer.cluster = (f"--bootstrap-{'controller' if controllers else 'server'}", connection.named)

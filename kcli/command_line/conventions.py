@@ -132,7 +132,7 @@ OLD_SPELLINGS: dict[str, dict[str, str | None]] = {
 
 # An abbreviation that also fits an older option of the command means the older one. "*" stands for all commands.
 NEWER_OPTIONS: dict[str, tuple[str, ...]] = {
-    "*": ("--help-all",),
+    "*": ("--help-all", "--wait"),
     "cluster up": ("--until-offset",),
     "cluster pull": ("--until-offset",),
     "producer-perf-test": ("--duration",),

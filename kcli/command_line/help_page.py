@@ -10,7 +10,14 @@ import click
 
 from kcli.command_line import conventions, short_forms
 
-CONNECTION_OPTIONS = ("bootstrap-server", "bootstrap-controller", "context", "command-config", "command-property")
+CONNECTION_OPTIONS = (
+    "bootstrap-server",
+    "bootstrap-controller",
+    "context",
+    "command-config",
+    "command-property",
+    "wait",
+)
 GENERAL_OPTIONS = ("explain", "debug", "version", "help", "help-all")
 # A command with no more options of its own than this has only main options.
 FEW_OPTIONS = 10
@@ -146,7 +153,7 @@ def _kind(option: click.Option, ctx: click.Context, *, is_main: bool) -> Kind:
     if name in actions(ctx):
         return Kind.ACTION
     # `context set` stores these options, and `schemas` has versions of subjects.
-    if name in CONNECTION_OPTIONS and getattr(ctx.command, "connects", False):
+    if name in CONNECTION_OPTIONS and not option.is_flag and getattr(ctx.command, "connects", False):
         return Kind.CONNECTION
     if name in GENERAL_OPTIONS and not option.expose_value:
         return Kind.GENERAL

@@ -19,6 +19,7 @@ from kcli.client.connection import contexts, properties
 from kcli.command_line import conventions, suggestions
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.printing import table_layout
+from kcli.command_line.seconds import Seconds
 from kcli.errors import Failure, Setup, Usage
 from kcli.text import spelling
 
@@ -32,6 +33,8 @@ FILE, FOLDER = "FILE", "DIR"
 PAIR = "KEY=VALUE"
 # The key in click's context for the value of --context.
 CONTEXT = "kcli.context"
+# The same for the seconds of --wait.
+WAIT = "kcli.wait"
 # The keys for whether --dry-run and --yes were given.
 DRY_RUN, YES = "kcli.dry_run", "kcli.yes"
 # The key for whether the line has a short form.
@@ -163,7 +166,7 @@ class KafkaCommand(click.Command):
     abbreviations  options may be abbreviated, as in the tools that use argparse4j
     ignores_pairs  plain words like name=value are ignored with a warning: Kafka's system tests append such words
     version        what --version prints
-    connects       whether --bootstrap-server names the cluster of this call: then --context is added
+    connects       whether --bootstrap-server names the cluster of this call: then --context and --wait are added
     """
 
     def __init__(
@@ -196,6 +199,9 @@ class KafkaCommand(click.Command):
         position = next((i for i, param in enumerate(self.params) if param.name == "bootstrap_server"), None)
         if connects and position is not None:
             self.params.insert(position + 1, _context_option())
+            # A few commands wait for something else with an option of this name.
+            if all("--wait" not in param.opts for param in self.params):
+                self.params.append(_wait_option())
             self.params.append(_explain_option())
         names = [param.opts[0] for param in self.params]
         if "--dry-run" in names and "--yes" not in names:
@@ -232,7 +238,8 @@ class KafkaCommand(click.Command):
                 suggestions.remember_cluster(given.values)
             has_kafkas_syntax = self.purpose and args and args[0][:2] == "--" and ctx.info_name == self.name
             shown = failure.for_reader(ctx) if isinstance(failure, UnknownWord) and not has_kafkas_syntax else failure
-            raise self._complete_failure(ctx, shown, (given.values("output") or ["text"])[-1]) from failure
+            self._complete_failure(ctx, shown, (given.values("output") or ["text"])[-1])
+            raise shown from failure.__cause__
         if self.actions:
             chosen = [name for name in self.actions if ctx.params.pop(name.replace("-", "_"), False)]
             ctx.params["action"] = chosen[0] if chosen else None
@@ -244,7 +251,8 @@ class KafkaCommand(click.Command):
             with table_layout(output):
                 return super().invoke(ctx)
         except Failure as failure:
-            raise self._complete_failure(ctx, failure, output) from failure
+            self._complete_failure(ctx, failure, output)
+            raise
 
     def get_help(self, ctx: click.Context) -> str:
         return _help_text(ctx, complete=False)
@@ -271,17 +279,15 @@ class KafkaCommand(click.Command):
         word = given.action_words[-1]
         return f"If '{word}' is a name, write {option} {word}."
 
-    def _complete_failure(self, ctx: click.Context, failure: Failure, output: str) -> Failure:
+    def _complete_failure(self, ctx: click.Context, failure: Failure, output: str) -> None:
         """Add to a failure what this tool prints with it: the prefix, and the advice to read the help."""
         suggestions.complete_advice(failure)
         if isinstance(failure, Usage):
             failure.advice = failure.advice or f"Try '{ctx.command_path} --help'."
-            return failure
-        if self.envelope and failure.framed and not (SHORT_FORM in ctx.meta and sys.stdout.isatty()):
+        elif self.envelope and failure.framed and not (SHORT_FORM in ctx.meta and sys.stdout.isatty()):
             failure.message = f"{self.envelope}{failure.message}"
             failure.stdout = output == "text"
             failure.framed = False
-        return failure
 
     def _normalize(self, ctx: click.Context, args: Sequence[str], given: Given) -> list[str]:
         """Rewrite `args` in click's unambiguous form: `--name=value`, `--flag`, then the plain words."""
@@ -524,6 +530,21 @@ def _context_option() -> click.Option:
         callback=keep,
         shell_complete=contexts.complete_name,
         help="The cluster with this name, and its login (kcli context --help).",
+    )
+
+
+def _wait_option() -> click.Option:
+    def keep(ctx: click.Context, param: click.Parameter, value: float | None) -> None:
+        if value is not None:
+            ctx.meta[WAIT] = value
+
+    return click.Option(
+        ["--wait"],
+        type=Seconds(0),
+        metavar="S",
+        expose_value=False,
+        callback=keep,
+        help="Wait this long for a broker that is still starting, such as 60s.",
     )
 
 

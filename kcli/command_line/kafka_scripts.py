@@ -7,8 +7,10 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from itertools import dropwhile
 
+from kcli.command_line import confluent_scripts
 from kcli.errors import Usage
 
 # The commands that do what a script of Kafka 4.4.0 does. Not `jmx`, which supports only kcli's nodes.
@@ -128,25 +130,41 @@ _CONNECT_CLASSES = {"org.apache.kafka.connect.mirror.MirrorMaker": "connect-mirr
 # A shell has removed the backslashes of the path before the name.
 _WINDOWS = r"((?:kafka-|connect-|zookeeper-)[a-z0-9-]+)\.bat$"
 
-_is_script_call = False
+# The command line of this call from the name of the script on; empty if it has kcli's own name.
+_script_line: Sequence[str] = ()
 
 
 def is_script_call() -> bool:
     """Whether this call runs under the name of one of Kafka's scripts, such as kafka-topics.sh or kafka-topics."""
-    return _is_script_call
+    return bool(_script_line)
 
 
 @contextmanager
-def called_as(typed: str) -> Iterator[None]:
-    """Within this, `is_script_call` answers for a call whose first word is `typed`."""
-    global _is_script_call
-    outer_call = _is_script_call
-    name = typed.rpartition("/")[2]
-    _is_script_call = name.startswith("kafka-") or name.endswith(".sh")
+def running(args: Sequence[str]) -> Iterator[None]:
+    """Within this, `is_script_call` and `current_command` answer for this command line."""
+    global _script_line
+    outer_line = _script_line
+    line = [*dropwhile(lambda word: word.startswith("-"), args)]
+    name = line[0].rpartition("/")[2] if line else ""
+    _script_line = line if name.startswith("kafka-") or name.endswith(".sh") else ()
     try:
         yield
     finally:
-        _is_script_call = outer_call
+        _script_line = outer_line
+
+
+def current_command() -> list[str]:
+    """The command of kcli that the script of this call runs, and its arguments."""
+    name, args = command_name(_script_line[0]), _script_line[1:]
+    if name == "run-class":
+        with suppress(Usage):
+            return command_of_class(args)
+    return [confluent_scripts.COMMANDS.get(name, (name,))[0], *args]
+
+
+def command_name(typed: str) -> str:
+    """The name of a command, which may be typed as Kafka's script, with or without its folder: bin/kafka-topics.sh."""
+    return typed.rpartition("/")[2].removeprefix("kafka-").removesuffix(".sh")
 
 
 def command_of_class(words: Sequence[str]) -> list[str]:

@@ -12,6 +12,7 @@ import click
 
 from kcli.client.connection import target
 from kcli.client.connection.properties import SECRET, hide_url_passwords
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import Failure, Setup
 
 # The key in click's context for the options that name this call's cluster.
@@ -65,7 +66,18 @@ def complete_advice(failure: Failure) -> None:
 def failure_text(failure: Failure) -> str:
     """The message and the complete advice, for code that reports a failure and continues."""
     complete_advice(failure)
-    return "\n".join(failure.lines)
+    out, err = failure_streams(failure)
+    return "\n".join(filter(None, (err or out, failure.advice)))
+
+
+def failure_streams(failure: Failure) -> tuple[str, str]:
+    """The texts of a failure for standard output and for standard error, without its advice. One may be empty."""
+    if is_script_call():
+        from kcli.command_line import script_failures  # only if a script fails
+
+        if streams := script_failures.script_output(failure):
+            return streams
+    return (failure.message, "") if failure.stdout else ("", failure.message)
 
 
 def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:

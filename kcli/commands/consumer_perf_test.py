@@ -17,7 +17,7 @@ from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
 from kcli.client.pipeline.known_settings import GROUP_MEMBER_SETTINGS, producer_only_settings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import options
+from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Setup, Usage
 from kcli.perf import consumer_run, json_results, perf_consumers, progress, render
@@ -207,7 +207,7 @@ def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, conn
         "count_only": request.count_only,
     }
     data = json_results.consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
-    failures = run.stopped.lines if isinstance(run.stopped, Failure) else ()
+    failures = (suggestions.failure_text(run.stopped),) if isinstance(run.stopped, Failure) else ()
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
     failed = perf_consumers.is_incomplete(request.shared, run.records, run.elapsed_ms)
     checks = request.shared.limits.check(run.waits, run.records, run.bytes, run.elapsed_ms)

@@ -10,7 +10,7 @@ from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import options
+from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Usage
 from kcli.perf import create_topic, disk_check, json_results, limit_options, progress, render
@@ -163,7 +163,7 @@ def _report(run: LatencyResult, request: LatencyRequest, limits: Limits, connect
     requested, records = request.num_records, run.latencies.records
     failures = list[str]()
     if isinstance(run.stopped, Failure):
-        failures += run.stopped.lines
+        failures.append(suggestions.failure_text(run.stopped))
     if run.stopped and requested and records < requested:
         failures.append(f"{requested - records} of {requested} records were not read back.")
     text = render.latency_summary(run.latencies, run.total_ns) if records else ""

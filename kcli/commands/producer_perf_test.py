@@ -18,7 +18,7 @@ from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.known_settings import consumer_only_settings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import argparse4j, options
+from kcli.command_line import argparse4j, options, suggestions
 from kcli.command_line.options import INT, LONG, Given
 from kcli.errors import Failure, Setup, Usage
 from kcli.perf import disk_check, json_results, limit_options, parallel_producers, payloads, progress, render
@@ -446,7 +446,7 @@ def _report(
     text = "".join(f"{line}\n" for line in lines) + render.metrics(measured)
     failures = [*room.failures(run.sent // request.producers, request.producers)]
     if isinstance(run.stopped, Failure):
-        failures += run.stopped.lines
+        failures.append(suggestions.failure_text(run.stopped))
     planned = request.records if request.limits.duration is None else run.sent
     missing = planned - run.stats.latencies.records
     if run.failed or (run.stopped and (missing or request.limits.duration is None)):

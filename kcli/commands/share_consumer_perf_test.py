@@ -11,7 +11,7 @@ from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
-from kcli.command_line import options
+from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Usage
 from kcli.perf import json_results, perf_consumers, render, share_consumer_run
@@ -152,7 +152,7 @@ def _report(
         **perf_consumers.run_data(request.shared),
     }
     data = json_results.share_consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
-    failures = run.stopped.lines if isinstance(run.stopped, Failure) else ()
+    failures = (suggestions.failure_text(run.stopped),) if isinstance(run.stopped, Failure) else ()
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
     failed = perf_consumers.is_incomplete(request.shared, records, run.elapsed_ms)
     checks = request.shared.limits.check(run.waits, records, size, run.elapsed_ms)

@@ -31,7 +31,7 @@ BACKUP_SUFFIX = ".before-kcli"  # of files that --force has renamed
 MARK = b"made by 'kcli tools install'"
 SCRIPT = """#!/bin/sh
 # {name} as a command of kcli, {mark}.
-exec {program} {name} "$@"
+exec {program} {script} "$@"
 """
 FILES = (*kafka_scripts.FILES, *confluent_scripts.FILES)
 DIRECTORY = click.argument("directory", metavar="DIR", type=click.Path())
@@ -100,7 +100,10 @@ def install(directory: str, force: bool, no_suffix: bool) -> Report:
             path = os.path.join(directory, name)
             if name in to_rename:
                 os.replace(path, path + BACKUP_SUFFIX)
-            _write(path, SCRIPT.format(name=name, mark=MARK.decode(), program=shlex.quote(program)))
+            _write(
+                path,
+                SCRIPT.format(name=name, script=_script_name(name), mark=MARK.decode(), program=shlex.quote(program)),
+            )
     except OSError as error:
         raise Failure(f"Cannot write {error.filename}: {error.strerror}") from error
     text = f"{len(installed)} commands are in {directory}: {installed[0]} to {installed[-1]}.\n"
@@ -180,6 +183,11 @@ def _write(path: str, text: str) -> None:
     ) as file:
         file.write(text)
     os.replace(new, path)
+
+
+def _script_name(name: str) -> str:
+    """The name by which kcli knows a script: connect-internal-topics without its suffix is kcli's own command."""
+    return name if name.startswith("kafka-") else name.removesuffix(SUFFIX) + SUFFIX
 
 
 def _tool(name: str) -> str:

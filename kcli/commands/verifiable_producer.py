@@ -112,9 +112,9 @@ class _ProducerRun:
         """Write until the limit, or a signal; return the exit code. Raises Failure: it cannot start."""
         code = SUCCESS
         with stop_on_signals(), Network(connection, notice=warn) as network:
+            self._write_lines(render.event(now_ms(), "startup_complete"))
             network.start()
             start_ms = network.now_ms()
-            self._write_lines(render.event(now_ms(), "startup_complete"))
             producer = Producer(
                 network, self._settings, failed=self._on_failed, delivered=self._on_delivered, offsets=True
             )

@@ -4,14 +4,15 @@ Brokers may disagree about which of them are alive, because a broker that is cut
 view of the cluster. So the view of the broker with the newest metadata counts, whichever broker the user named.
 """
 
-import socket
 import ssl
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple, TypeVar
 
+from kcli import errors
 from kcli.client.admin import Admin
 from kcli.client.connection import Address, Connection
+from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.model import Broker, Cluster
 from kcli.client.transport import parallel, sockets
 from kcli.doctor.model import NO_ANSWER, NO_LOGIN, NO_NAME, TOO_SLOW, ConnectionProblem, Snapshot
@@ -138,10 +139,8 @@ def _try(request: Callable[[], Answer]) -> Answer | ConnectionProblem:
 
 def _kind(failure: Failure) -> str:
     """The kind of a connection problem, by the errors of the system that caused it."""
-    causes: list[BaseException] = [failure]
-    while (cause := causes[-1].__cause__) is not None:
-        causes.append(cause)
-    if any(isinstance(cause, socket.gaierror) for cause in causes):
+    causes = errors.causes(failure)
+    if is_unknown_host(failure):
         return NO_NAME
     if any(isinstance(cause, Setup | HungUp) for cause in causes) and not isinstance(failure, ClusterChanged):
         return NO_LOGIN

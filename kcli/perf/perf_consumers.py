@@ -162,7 +162,6 @@ def start_and_end(elapsed_ms: float, date_format: str) -> str:
 
 def timeout_warning(timeout_ms: int) -> str:
     """Kafka's message after a timeout."""
-    return (
-        "WARNING: Exiting before consuming the expected number of records: timeout "
-        f"({timeout_ms} ms) exceeded. You can use the --timeout option to increase the timeout.\n"
-    )
+    from kcli.command_line.script_failures import TOO_FEW_RECORDS  # most runs end without a timeout
+
+    return TOO_FEW_RECORDS.format(waited_ms=timeout_ms) + "\n"

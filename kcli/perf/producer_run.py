@@ -19,7 +19,8 @@ from kcli.client.producer.partition_queue import ABANDONED
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
-from kcli.errors import Failure, error_message
+from kcli.command_line.kafka_scripts import is_script_call
+from kcli.errors import Failure, Refused, error_message, exception_class
 from kcli.perf.model import Latencies, RunStats, SentRecords, StatsWindow
 from kcli.perf.payloads import Payloads
 from kcli.perf.plan import Pace
@@ -274,7 +275,7 @@ class ProducerRun:
             if reason in self._reasons or len(self._reasons) < MAX_REASONS:
                 self._reasons[reason] = self._reasons.get(reason, 0) + 1
                 if self._reasons[reason] == 1:
-                    self._notice(reason)
+                    self._notice(f"{exception_class(failed.error)}: {reason}" if is_script_call() else reason)
 
 
 def brokers_failure(failed: FailedRecords, untaken_ms: float, limit_ms: int) -> Failure | None:
@@ -316,7 +317,7 @@ def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = F
         ]
         if errors and waited_ms > NEW_TOPIC_MS:
             name, error = errors[0]
-            raise Failure(f"Topic {name}: {error_message(error)}")
+            raise Refused(error, f"Topic {name}: {error_message(error)}")
         if waited_ms > network.settings.request_timeout_ms:
             raise Failure("The brokers report no leader for the topic", "Are they running? Try 'kcli cluster status'.")
         network.refresh_metadata()

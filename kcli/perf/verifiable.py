@@ -25,18 +25,21 @@ class VerifiableRun(ABC):
         self._pending = bytearray()
 
     def run(self, connection: Connection) -> int:
-        """Read until the limit, or a signal; return the exit code. Raises Failure: it cannot start."""
+        """Read until the limit, or a signal; return the exit code."""
         code = SUCCESS
         with stop_on_signals(), Network(connection, notice=warn) as network:
-            network.start()
             self._now_ms = network.now_ms
             self.add_lines(render.event(now_ms(), "startup_complete"))
             self.finish()
             try:
+                network.start()
                 with DeferredStop(network.wake) as stop:
                     code = self._read_and_leave(connection, network, stop)
             except Stopped as stopped:  # it was deferred until the group was left
                 code = stopped.exit_code
+            except Failure as failure:  # no broker can be reached, or it rejects this client
+                code = _report_failure(failure)
+                self.add_lines(render.event(now_ms(), "shutdown_complete"))
             self._report_shutdown_request()
             self.finish()
         return code

@@ -8,6 +8,8 @@ from tests.support.places import place_for
 
 FOR_BOTH = Path(__file__).parent.parent / "golden" / "records"
 FOR_KAFKA = Path(__file__).parent / "records"  # of what only Apache Kafka's broker can do, or does in that way
+FAILURES = Path(__file__).parent.parent / "golden" / "failures"  # for calls under the names of Kafka's scripts
+FOLDERS = (FOR_BOTH, FOR_KAFKA, FAILURES)
 CALL_S = 60
 
 
@@ -20,13 +22,13 @@ class _KilledBroker(kafka.KafkaBroker):
 
 
 def names() -> list[str]:
-    return sorted(path.stem for folder in (FOR_BOTH, FOR_KAFKA) for path in folder.glob("*.record"))
+    return sorted(path.stem for folder in FOLDERS for path in folder.glob("*.record"))
 
 
 def path_of(name: str) -> Path:
     """The path of the record with this name."""
-    path = FOR_KAFKA / f"{name}.record"
-    return path if path.exists() else FOR_BOTH / f"{name}.record"
+    paths = [folder / f"{name}.record" for folder in FOLDERS]
+    return next(filter(Path.exists, paths), paths[0])
 
 
 def record(name: str) -> int:

@@ -1,4 +1,4 @@
-"""kcli prints what Apache Kafka's tools printed, call by call (tests/golden/records)."""
+"""kcli prints what Apache Kafka's tools printed, call by call (tests/golden/records, tests/golden/failures)."""
 
 import subprocess
 from collections.abc import Sequence
@@ -6,12 +6,22 @@ from pathlib import Path
 
 import pytest
 
-from tests.support import in_process, records
+from tests.support import in_process, records, script_failures
 from tests.support.broker import Broker
 from tests.support.calls import Calls
 from tests.support.places import place_for
+from tests.support.thorough import IS_THOROUGH
 
 RECORDS = sorted(Path(__file__).with_name("records").glob("*.record"))
+FAILURES = sorted(Path(__file__).with_name("failures").glob("*.record"))
+SCRIPT = "kafka-{}.sh"
+RECORDS_FOR_SCRIPTS = ["topics"]
+if IS_THOROUGH:
+    RECORDS_FOR_SCRIPTS += [
+        "acls", "broker-api-versions", "client-metrics", "configs", "console", "consumer-groups", "delegation-tokens",
+        "delete-records", "features", "get-offsets", "groups", "leader-election", "log-dirs", "perf", "quorum",
+        "reassign-partitions", "share-offsets", "storage", "streams-application-reset", "transactions",
+    ]  # fmt: skip
 # These tools use signals, or the descriptors of their standard streams.
 NEED_A_PROCESS = ("console-", "verifiable-", "perf-test", "e2e-latency", "replica-verification")
 
@@ -19,17 +29,39 @@ NEED_A_PROCESS = ("console-", "verifiable-", "perf-test", "e2e-latency", "replic
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.stem)
 def test_kcli_prints_what_kafka_prints(path: Path, calls: Calls, rewrite: bool) -> None:
+    _play(path, calls, "{}", records.complaints, rewrite=rewrite)
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("path", FAILURES, ids=lambda path: path.stem)
+def test_scripts_fail_as_those_of_kafka(path: Path, calls: Calls, rewrite: bool) -> None:
+    _play(path, calls, SCRIPT, script_failures.complaints, rewrite=rewrite)
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("name", RECORDS_FOR_SCRIPTS)
+def test_scripts_report_mistakes_as_those_of_kafka(name: str, calls: Calls) -> None:
+    """The parts of these records that differ on purpose are about kcli's own names."""
+
+    def complaints(step: records.Step, got: records.Printed) -> list[str]:
+        return [] if step.ours or "no.such." in step.words else script_failures.complaints(step, got)
+
+    _play(RECORDS[0].with_stem(name), calls, SCRIPT, complaints, rewrite=False)
+
+
+def _play(path: Path, calls: Calls, command: str, complaints: records.Complaints, *, rewrite: bool) -> None:
+    """Make the calls of a record with kcli. `command` has `{}` for the name of a tool."""
     text = path.read_text()
     printed_lines, wrong = [], []
     with place_for(text, Broker) as place:
 
         def call(tool: str, args: Sequence[str], stdin: bytes) -> "subprocess.CompletedProcess[bytes]":
             kcli = calls.kcli if any(part in tool for part in NEED_A_PROCESS) else in_process.kcli
-            return kcli([tool, *args], stdin, place.work)
+            return kcli([command.format(tool), *args], stdin, place.work)
 
         for step, got in records.play(records.parse(text), place, call):
-            printed_lines.append(records.rewritten(step, got) if rewrite else step)
-            if got and not rewrite and (problems := records.complaints(step, got)):
+            printed_lines.append(records.rewritten(step, got, complaints) if rewrite else step)
+            if got and not rewrite and (problems := complaints(step, got)):
                 wrong.append(f"kcli {step.words}: {'; '.join(problems)}\n{_beside(step, got)}")
     if rewrite:
         path.write_text(records.write(printed_lines))

@@ -55,6 +55,7 @@ LATENCIES = r"[\d.]+ ms avg latency, [\d.]+ ms max latency, \d+ ms 50th, \d+ ms 
 PRODUCED = re.compile(rf"(?:{RATES})?{LATENCIES}")
 MOMENT = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}"
 CONSUMED = re.compile(rf"^{MOMENT}, {MOMENT}, ([\d.]+), [\d.]+, (\d+), .*", re.MULTILINE)
+SHARE_CONSUMED = re.compile(rf"^{MOMENT}, {MOMENT}, .*", re.MULTILINE)
 METRICS = re.compile(r"^Metric Name .*", re.MULTILINE | re.DOTALL)
 ECHOED = re.compile(r"^(\d+\t)[\d.]+(?:E-?\d+)?$|^(Avg latency: |Percentiles: 50th = ).*", re.MULTILINE)
 # Moments: of the lines of verifiable tools; in tables of transactions, where a duration may follow.
@@ -68,6 +69,8 @@ USAGE = re.compile(r"^usage: kafka-producer-perf-test\n(?: .*\n)+", re.MULTILINE
 HELP = re.compile(r"^(?:Usage: kcli .*|usage: .*?^optional arguments:.*)", re.MULTILINE | re.DOTALL)
 OPTION_LIST = re.compile(r"^Option +(?:\(\* = required\) +)?Description.*", re.MULTILINE | re.DOTALL)
 FEATURES_EPOCH = re.compile(r"^(Feature: .* Epoch: )\d+$", re.MULTILINE)
+# Kafka's clients log these many times a second while they cannot connect.
+RECONNECTING = re.compile(r"^\[<date>\] WARN \[.*\(org\.apache\.kafka\.clients\.NetworkClient\)\n", re.MULTILINE)
 JAVA_NOTICE = "The consumer rebalance protocol (KIP-848)"
 
 
@@ -93,6 +96,7 @@ class Step:
 
 
 Run = Callable[[str, Sequence[str], bytes], "subprocess.CompletedProcess[bytes]"]
+Complaints = Callable[[Step, Printed], list[str]]
 
 
 def parse(text: str) -> list[Step]:
@@ -178,9 +182,11 @@ class Place:
         ):
             text = text.replace(value, name) if value else text
         text = re.sub(r"\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\]", "[<date>]", text)
+        text = RECONNECTING.sub("", text)
         text = re.sub(r"((?:Create|LogAppend)Time:)\d{13}", r"\1<ms>", text)
         text = re.sub(r"^((?:HighWatermark|LeaderEpoch):\s+)\d+", r"\1<n>", text, flags=re.MULTILINE)
         text = CONSUMED.sub(r"<moment>, <moment>, \1, <rate>, \2, <rates>", PRODUCED.sub("<rates>", text))
+        text = SHARE_CONSUMED.sub("<moment>, <moment>, <rates>", text)
         text = ECHOED.sub(r"\1\2<ms>", text)
         text = USAGE.sub("<usage>\n", METRICS.sub("<metrics>\n", HELP.sub("<help text>\n", text)))
         text = TOLD_AT.sub("<ms>", AVERAGE.sub("<rate>", text))
@@ -254,7 +260,7 @@ def complaints(step: Step, got: Printed) -> list[str]:
     return wrong
 
 
-def rewritten(step: Step, got: Printed | None) -> Step:
+def rewritten(step: Step, got: Printed | None, complaints: Complaints = complaints) -> Step:
     """This step with kcli's present output, or without it if it equals Kafka's."""
     if got is None:
         return step

@@ -32,6 +32,7 @@ from kcli.client.admin.blocking_connection import (
     RequestNotSent,
 )
 from kcli.client.connection import Address, Connection
+from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.model import Cluster, Topic
@@ -149,7 +150,7 @@ class BrokerConnections:
     def request_all_from(self, broker: int, requests: Sequence[Any]) -> list[Any]:
         """As `request_from`, for several queries of one API that are sent together."""
         self._approve(requests)
-        deadline = self.clock() + self.call_ms / 1000
+        deadline = self._deadline_after(self.call_ms)
         attempts = 0
         while True:
             connection = self._connection_to(broker, deadline)
@@ -168,7 +169,7 @@ class BrokerConnections:
     def change_at(self, broker: int, request: Any) -> Any:
         """Send a change to a broker; repeat it only if the request was not sent completely."""
         self._approve([request])
-        deadline = self.clock() + self.request_ms / 1000
+        deadline = self._deadline_after(self.request_ms)
         for is_last in (False, True):
             connection = self._connection_to(broker, deadline)
             try:
@@ -215,21 +216,34 @@ class BrokerConnections:
 
     def version_at(self, broker: int, name: str) -> int:
         """The newest version of an API that both kcli and the broker support; -1 if there is none."""
-        version = self._connection_to(broker, self.clock() + self.request_ms / 1000).version(name)
+        version = self._connection_to(broker, self._deadline_after(self.request_ms)).version(name)
         return -1 if version is None else version
 
     def versions_at(self, broker: int) -> Mapping[int, tuple[int, int]]:
         """The oldest and newest version of each API that a broker supports, by API key."""
-        return self._connection_to(broker, self.clock() + self.call_ms / 1000).versions
+        return self._connection_to(broker, self._deadline_after(self.call_ms)).versions
 
     def supports(self, name: str) -> bool:
         """Whether the connected node supports an API. Controllers support fewer than brokers."""
-        return self._connection_to(ANY, self.clock() + self.call_ms / 1000).supports(name)
+        return self._connection_to(ANY, self._deadline_after(self.call_ms)).supports(name)
 
     def _request_timeout_s(self, deadline: float) -> float:
         return max(0.001, min(self.request_ms / 1000, deadline - self.clock()))
 
+    def _deadline_after(self, timeout_ms: int) -> float:
+        """The deadline of a call. It begins when the cluster has been waited for."""
+        self._wait_for_cluster()
+        return self.clock() + timeout_ms / 1000
+
     # -- connections
+
+    def _wait_for_cluster(self) -> None:
+        """Open the first connection, if the command waits for it. Raises Unreachable."""
+        wait = self._connection.wait
+        if wait and not wait.is_over:
+            wait.until_connected(
+                lambda limit_s: self._connection_to(ANY, self.clock() + min(limit_s, self.call_ms / 1000))
+            )
 
     def _connection_to(self, broker: int, deadline: float) -> BlockingConnection:
         connection = self._connections.get(broker)
@@ -325,7 +339,8 @@ class BrokerConnections:
             self.ports.sleep(PAUSE_S)
         if len(failures) == 1:
             raise NoSuchBroker(failures[0].message, failures[0].advice or NO_BROKER) from failures[0]
-        raise NoSuchBroker(f"No broker answers at {self._connection.named}", NO_BROKER) from failures[-1]
+        cause = min(reversed(failures), key=is_unknown_host)  # a host that exists is worth waiting for
+        raise NoSuchBroker(f"No broker answers at {self._connection.named}", NO_BROKER) from cause
 
     def _report_silence(self) -> None:
         """Tell the user that no broker has answered yet: it may be busy, or this is another kind of server."""

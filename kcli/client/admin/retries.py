@@ -68,6 +68,7 @@ class RetryingRequests(BrokerConnections):
         """
         results: dict[Key, Answer | Refused | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
+        self._wait_for_cluster()
         start_s, pending, pause_s = self.clock(), list(dict.fromkeys(keys)), 0.0
         while True:
             for new_results, lost_keys in self._one_round(pending, find_brokers, send, retry_times, split):

@@ -218,7 +218,7 @@ class Routing(RetryingRequests):
                 for broker in brokers
             }
 
-        deadline = self.clock() + self.call_ms / 1000
+        deadline = self._deadline_after(self.call_ms)
         while True:
             first_look = [self._live_brokers()]
             results = self.request_each(

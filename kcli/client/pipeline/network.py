@@ -19,6 +19,7 @@ from types import TracebackType
 from typing import Self
 
 from kcli.client.connection import Address, Connection
+from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.pipeline.api_versions import METADATA
 from kcli.client.pipeline.broker_connection import BrokerConnection, ConnectionLost, open_connection
@@ -138,17 +139,23 @@ class Network:
 
     def start(self) -> None:
         """Open the first connection, to any of the bootstrap servers. Blocks. Raises Unreachable, Failure."""
-        deadline_ms, attempts = self.now_ms() + RETURN_MS, 0
-        connect_ms = self.settings.connect_ms
+        wait = self._connection.wait
+        self._add_connection(
+            SEED, wait.until_connected(self._open_first) if wait and not wait.is_over else self._open_first()
+        )
+
+    def _open_first(self, limit_s: float = NEVER) -> BrokerConnection:
+        deadline_ms, attempts = self.now_ms() + min(RETURN_MS, limit_s * 1000), 0
+        connect_ms = round(min(self.settings.connect_ms, limit_s * 1000))
         openers = [partial(self._open_connection, address, connect_ms) for address in self._connection.bootstrap]
         while isinstance(connection := parallel.first_success(openers, self._notice_silence), list):
             closed_early = next((each for each in connection if isinstance(each, HungUp)), None)
             if closed_early is None or self.now_ms() >= deadline_ms:
-                raise self._unreachable(closed_early or connection[0])
+                raise self._unreachable(closed_early or min(connection, key=is_unknown_host))
             if not attempts:
                 self.notice("\n".join((f"{closed_early.message}; trying again", *closed_early.lines[1:])))
             self._selector.select(self._backoff_ms(attempts := attempts + 1) / 1000)
-        self._add_connection(SEED, connection)
+        return connection
 
     def _notice_silence(self) -> None:
         """Tell the user that no broker has answered yet: it may be busy, or this is another kind of server."""
@@ -157,7 +164,9 @@ class Network:
     def _unreachable(self, failure: Unreachable) -> Unreachable:
         """The error if no first connection can be opened."""
         if len(self._connection.bootstrap) > 1:
-            return Unreachable(f"No broker answers at {self._connection.named}", failure.advice or NO_BROKER)
+            summary = Unreachable(f"No broker answers at {self._connection.named}", failure.advice or NO_BROKER)
+            summary.__cause__ = failure
+            return summary
         failure.advice = failure.advice or NO_BROKER
         return failure
 

@@ -16,7 +16,7 @@ from kcli.client.connection import Address
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.transport import request_trace
 from kcli.client.transport.deadlines import Deadline, receive, send
-from kcli.errors import Failure, HungUp, Setup, Unreachable
+from kcli.errors import Failure, HungUp, NotAuthenticated, Setup, Unreachable
 from kcli_protocol import api, frames
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.primitives import MAX_STRING_BYTES, Malformed
@@ -96,7 +96,7 @@ def early_end(address: Address, error: OSError, during: str) -> Failure:
     """
     broker, reason = f"{address[0]}:{address[1]}", str(getattr(error, "reason", None) or "")
     if "ALERT" in reason:
-        return Setup(
+        return _tls_failure(
             f"The broker at {broker} rejects this client: {_reason_text(reason)}",
             "It requires a trusted client certificate: set ssl.keystore.location and its password.",
         )
@@ -206,9 +206,13 @@ def _start_tls(
         openssl_reason = getattr(error, "verify_message", "") or getattr(error, "reason", "")
         reason = _reason_text(str(openssl_reason)) if openssl_reason else error.strerror or str(error)
         advice = tls.certificate_advice(error) if isinstance(error, ssl.SSLCertVerificationError) else None
-        raise Setup(
+        raise _tls_failure(
             f"TLS with {host}:{port} failed: {reason}", advice or "Check security.protocol and the ssl.* settings."
         ) from error
+
+
+def _tls_failure(message: str, advice: str) -> NotAuthenticated:
+    return NotAuthenticated(message, advice, exception="SslAuthenticationException", reason="SSL handshake failed")
 
 
 def _authenticate(
@@ -227,7 +231,12 @@ def _authenticate(
         handshake: SaslHandshakeResponse = request(connected, deadline, SASL_HANDSHAKE, 1, name, handshake_request)
         if handshake.error_code:
             mechanisms = ", ".join(handshake.mechanisms) or "none"
-            raise Setup(f"The broker at {broker} does not support {mechanism}, only {mechanisms}")
+            raise NotAuthenticated(
+                f"The broker at {broker} does not support {mechanism}, only {mechanisms}",
+                exception="UnsupportedSaslMechanismException",
+                reason=f"Client SASL mechanism '{mechanism}' not enabled in the server, "
+                f"enabled mechanisms are [{', '.join(handshake.mechanisms)}]",
+            )
         # From version 1 on (Kafka 2.2), brokers return when the session ends.
         version = min(1, versions.get(SASL_AUTHENTICATE, (0, 0))[1])
         start_s = time.monotonic()
@@ -237,7 +246,12 @@ def _authenticate(
             message = SaslAuthenticateRequest(auth_bytes)
             response: SaslAuthenticateResponse = request(connected, deadline, SASL_AUTHENTICATE, version, name, message)
             if response.error_code:
-                raise Setup(f"Authentication at {broker} failed: {response.error_message or 'no reason given'}")
+                reason = response.error_message or "no reason given"
+                raise NotAuthenticated(
+                    f"Authentication at {broker} failed: {reason}",
+                    exception="SaslAuthenticationException",
+                    reason=reason,
+                )
             lifetime_ms = response.session_lifetime_ms
             auth_bytes = conversation.send(response.auth_bytes)
     except StopIteration:

@@ -113,4 +113,4 @@ def _create_topic(admin: Admin, topic: NewTopic) -> bool:
     else:
         message = f"Error while attempting to create/find topic(s) '{topic.name}'\n{result.message}"
     advice = FEWER_REPLICAS if result.name == "INVALID_REPLICATION_FACTOR" else result.advice
-    raise Failure(f"Unexpected error: {message}", advice, command=result.command)
+    raise Failure(f"Unexpected error: {message}", advice, command=result.command) from result

@@ -73,6 +73,7 @@ class DirectReader(TaskReader):
                 idle_since_ms = network.now_ms()
             elif network.now_ms() >= idle_since_ms + timeout_ms:
                 leaderless.raise_if_unread()
+                self._report_timeout()
                 return
             elif self._output_poll.poll(0):
                 return

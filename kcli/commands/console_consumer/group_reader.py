@@ -64,6 +64,7 @@ class MemberReader(TaskReader):
                 if member.refusal:
                     raise Failure(f"Nothing could be read within {current_timeout_ms:g} ms.")
                 self._leaderless.raise_if_unread()
+                self._report_timeout()
                 return
             elif self._out.is_closed:
                 return

@@ -17,6 +17,7 @@ from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.command_line import dry_runs, options
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.notices import warn
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
@@ -298,10 +299,15 @@ class LineSender:
         for key, value, reason in failed.records:
             self._failed += 1
             if self._failed <= MAX_REPORTED:
-                self._warn(
-                    f"Error when sending message to topic {failed.topic} with key: {_size(key)}, "
-                    f"value: {_size(value)} with error: {reason}"
-                )
+                self._warn(_not_sent(failed, f"key: {_size(key)}, value: {_size(value)}", reason))
+
+
+def _not_sent(failed: FailedRecords, record: str, reason: str) -> str:
+    if is_script_call():
+        from kcli.command_line import script_failures
+
+        return script_failures.record_not_sent(failed.topic, record, failed.error, reason)
+    return f"Error when sending message to topic {failed.topic} with {record} with error: {reason}"
 
 
 def _size(field: bytes | None) -> str:

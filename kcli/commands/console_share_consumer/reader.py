@@ -94,7 +94,10 @@ class ShareGroupReader(ConsoleReader):
             printer.raise_unprintable()
             if delivered:
                 idle_since_ms = now_ms()
-            elif self._out.is_closed or now_ms() >= idle_since_ms + timeout_ms:
+            elif self._out.is_closed:
+                return
+            elif now_ms() >= idle_since_ms + timeout_ms:
+                self._report_timeout()
                 return
 
     def _close(self) -> int:

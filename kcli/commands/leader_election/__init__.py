@@ -14,6 +14,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ElectionPreview
 from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.options import Given
+from kcli.command_line.suggestions import failure_text
 from kcli.commands.leader_election import plan, render
 from kcli.errors import Failure, Refused, Usage
 from kcli.files import documents
@@ -178,7 +179,8 @@ def _report(admin: Admin, election_type: str, answers: render.Answers, preview: 
 
 def _failures(admin: Admin, answers: render.Answers) -> tuple[str, ...]:
     failed = render.failures(answers)
-    failures: tuple[str, ...] = (f"{len(failed)} replica(s) could not be elected",) if failed else ()
+    summary = Failure(f"{len(failed)} replica(s) could not be elected")
+    failures: tuple[str, ...] = (failure_text(summary),) if failed else ()
     unknown = sorted(
         topic for (topic, _), refused in failed.items() if refused.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     )

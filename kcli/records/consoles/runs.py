@@ -6,6 +6,7 @@ from typing import Protocol
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CLOSED
 from kcli.command_line import options, suggestions
+from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import FAILED, SUCCESS, Failure
 from kcli.records.render import console as render
 
@@ -62,6 +63,13 @@ class ConsoleReader(ABC):
 
     def _on_failure(self, failure: Failure) -> None:
         self._warn(failure)
+
+    def _report_timeout(self) -> None:
+        """Kafka's tools log the end of --timeout-ms as an error, and some scripts look for that."""
+        if is_script_call():
+            from kcli.command_line import script_failures
+
+            self._network.notice(script_failures.consumer_timed_out())
 
     def _warn(self, failure: Failure) -> None:
         self._network.notice(suggestions.failure_text(failure))

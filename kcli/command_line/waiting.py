@@ -1,0 +1,66 @@
+"""How long a command waits for its first broker.
+
+The first of these decides: --wait; a timeout that the user has given; under the name of a script, the time that Kafka's
+tool waits. Otherwise a command fails at once.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+import click
+from click.core import ParameterSource
+
+from kcli.command_line.jopt_simple import WAIT
+from kcli.command_line.kafka_scripts import is_script_call
+
+if TYPE_CHECKING:
+    from kcli.client.connection.broker_wait import BrokerWait
+
+API_TIMEOUT, MAX_BLOCK = "default.api.timeout.ms", "max.block.ms"
+
+
+class Timeout(NamedTuple):
+    """How long Kafka's tool waits by default, and the client config and the option (its parameter) that change it."""
+
+    default_ms: float = 60_000
+    config: str = API_TIMEOUT
+    option: str | None = None
+
+
+# Measured with the tools of Kafka 4.4.0. The others have the default.
+TIMEOUTS = {
+    "broker-api-versions": Timeout(0),
+    "leader-election": Timeout(30_000),
+    "streams-application-reset": Timeout(10_000),
+    **dict.fromkeys(("consumer-groups", "share-groups", "streams-groups"), Timeout(30_000)),
+    **dict.fromkeys(("console-consumer", "console-share-consumer"), Timeout(math.inf, option="timeout_ms")),
+    **dict.fromkeys(("verifiable-consumer", "verifiable-share-consumer"), Timeout(math.inf)),
+    **dict.fromkeys(("consumer-perf-test", "share-consumer-perf-test"), Timeout(10_000, option="timeout")),
+    **dict.fromkeys(("producer-perf-test", "verifiable-producer"), Timeout(config=MAX_BLOCK)),
+    "console-producer": Timeout(config=MAX_BLOCK, option="max_block_ms"),
+}
+# The parameter of --timeout among the options of a connection.
+CONNECTION_TIMEOUT = "call_timeout_ms"
+
+
+def broker_wait(context: click.Context, configs: Mapping[str, str]) -> "BrokerWait | None":
+    """The wait of the running command, whose client has these configs; None if it does not wait."""
+    timeout_ms = context.meta[WAIT] * 1000 if WAIT in context.meta else _timeout_ms(context, configs)
+    if timeout_ms is None:
+        return None
+    from kcli.client.connection.broker_wait import BrokerWait  # most calls do not wait
+
+    return BrokerWait(timeout_ms, for_names=WAIT in context.meta)
+
+
+def _timeout_ms(context: click.Context, configs: Mapping[str, str]) -> float | None:
+    timeout = TIMEOUTS.get(str(context.command.name), Timeout())
+    for option in filter(None, (timeout.option, CONNECTION_TIMEOUT)):
+        if context.get_parameter_source(option) is ParameterSource.COMMANDLINE:
+            # For the console consumers, a negative timeout means none.
+            return math.inf if context.params[option] < 0 else float(context.params[option])
+    # The client itself rejects a value that is no number.
+    if (configured := configs.get(timeout.config, "")).isdecimal():
+        return float(configured)
+    return timeout.default_ms if is_script_call() else None

@@ -1,0 +1,56 @@
+"""What tests/golden/failures cannot record: failures of the resolver and of TLS, and calls that only kcli has."""
+
+import re
+import socket
+
+from kcli.command_line import kafka_scripts
+from kcli.command_line.suggestions import failure_streams
+from kcli.errors import Failure, NotAuthenticated, Refused, Unreachable
+from kcli_protocol.errors import ErrorCode
+
+
+def streams(call: str, failure: Failure) -> tuple[str, str]:
+    with kafka_scripts.running(call.split()):
+        out, err = failure_streams(failure)
+    return out, re.sub(r"\[[\d :,-]+\] ", "", err)
+
+
+def test_an_unknown_host_fails_the_creation_of_the_client() -> None:
+    failure = Unreachable("No broker answers at kafka:9092: unknown host")
+    failure.__cause__ = socket.gaierror()
+    assert streams("kafka-topics.sh --list", failure) == (
+        "",
+        "Failed to create new KafkaAdminClient\n"
+        "org.apache.kafka.common.KafkaException: Failed to create new KafkaAdminClient\n"
+        "Caused by: org.apache.kafka.common.config.ConfigException: "
+        "No resolvable bootstrap urls given in bootstrap.servers\n"
+        "No broker answers at kafka:9092: unknown host",
+    )
+
+
+def test_the_reason_of_a_failed_handshake_follows_the_lines_of_kafka() -> None:
+    reason = "TLS with kafka:9093 failed: certificate has expired"
+    failure = NotAuthenticated(reason, exception="SslAuthenticationException", reason="SSL handshake failed")
+    out, err = streams("kafka-topics --list", failure)
+    assert out == "Error while executing topic command : SSL handshake failed"
+    assert "ERROR org.apache.kafka.common.errors.SslAuthenticationException: SSL handshake failed\n" in err
+    assert err.endswith(f"\n{reason}")
+
+
+def test_every_name_of_a_script_has_its_failures() -> None:
+    exists = Refused(ErrorCode.TOPIC_ALREADY_EXISTS, "Topic 'a' already exists.")
+    expected = streams("kafka-topics.sh --create", exists)
+    assert "TopicExistsException" in expected[1]
+    for call in ("kafka-topics", "/opt/kafka/bin/kafka-topics.sh", "kafka-run-class.sh kafka.admin.TopicCommand"):
+        assert streams(f"{call} --create", exists) == expected
+    assert streams("topics --create", exists) == ("", "Topic 'a' already exists.")
+
+
+def test_standard_output_has_no_failure_if_it_is_for_data() -> None:
+    out, err = streams("kafka-acls.sh --list --output=json", Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))
+    assert (out, "ClusterAuthorizationException" in err) == ("", True)
+
+
+def test_a_failure_repeats_no_password() -> None:
+    call = "kafka-configs.sh --alter --user ann --add-config SCRAM-SHA-256=[password=hunter2]"
+    assert "hunter2" not in streams(call, Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED))[1]
