@@ -69,8 +69,8 @@ USAGE = re.compile(r"^usage: kafka-producer-perf-test\n(?: .*\n)+", re.MULTILINE
 HELP = re.compile(r"^(?:Usage: kcli .*|usage: .*?^optional arguments:.*)", re.MULTILINE | re.DOTALL)
 OPTION_LIST = re.compile(r"^Option +(?:\(\* = required\) +)?Description.*", re.MULTILINE | re.DOTALL)
 FEATURES_EPOCH = re.compile(r"^(Feature: .* Epoch: )\d+$", re.MULTILINE)
-# Kafka's clients log these many times a second while they cannot connect.
-RECONNECTING = re.compile(r"^\[<date>\] WARN \[.*\(org\.apache\.kafka\.clients\.NetworkClient\)\n", re.MULTILINE)
+# An entry in the log of one of Kafka's clients, with its exception. They repeat some thousands of times.
+CLIENT_LOG = re.compile(r"^\[<date>\] \w+ \[\w+ clientId=.*\n(?:org\.apache\.kafka\..*\n)?", re.MULTILINE)
 JAVA_NOTICE = "The consumer rebalance protocol (KIP-848)"
 
 
@@ -182,7 +182,6 @@ class Place:
         ):
             text = text.replace(value, name) if value else text
         text = re.sub(r"\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\]", "[<date>]", text)
-        text = RECONNECTING.sub("", text)
         text = re.sub(r"((?:Create|LogAppend)Time:)\d{13}", r"\1<ms>", text)
         text = re.sub(r"^((?:HighWatermark|LeaderEpoch):\s+)\d+", r"\1<n>", text, flags=re.MULTILINE)
         text = CONSUMED.sub(r"<moment>, <moment>, \1, <rate>, \2, <rates>", PRODUCED.sub("<rates>", text))
@@ -196,7 +195,17 @@ class Place:
         text = UUID.sub(lambda m: m[0] if m[2] in KEPT_UUIDS else f"{m[1]}<uuid>", text)
         text = OPTION_LIST.sub("<option list>\n", text)
         text = HELP.sub("<help text>\n", text)
-        return re.sub(r"^\tat .*\n|^\t?\.\.\. \d+ more\n", "", text, flags=re.MULTILINE)
+        return _without_repeated_logs(re.sub(r"^\tat .*\n|^\t?\.\.\. \d+ more\n", "", text, flags=re.MULTILINE))
+
+
+def _without_repeated_logs(text: str) -> str:
+    """Keep the first of the entries of a client's log that differ only in their numbers."""
+    first_at: dict[str, int] = {}
+
+    def keep_first(entry: re.Match[str]) -> str:
+        return entry[0] if first_at.setdefault(re.sub(r"\d+", "", entry[0]), entry.start()) == entry.start() else ""
+
+    return CLIENT_LOG.sub(keep_first, text)
 
 
 def play(steps: Sequence[Step], place: Place, run: Run) -> Iterator[tuple[Step, Printed | None]]:

@@ -78,7 +78,7 @@ def mismatches(command):
     declared = {param.name: param for param in command.params if param.expose_value and param.name not in actions}
     classes = getattr(command.callback, GATHERED)
     passed = {*PASSED_BY_DECORATORS, *classes, *(["action"] if actions else [])}
-    unused = set(declared) - named_parameters(command.callback) - CONNECTION_OPTIONS - {"timeout"}
+    unused = set(declared) - named_parameters(command.callback) - CONNECTION_OPTIONS - {"call_timeout_ms"}
     lines = []
     for class_ in classes.values():
         for field, annotation in typing.get_type_hints(class_).items():
