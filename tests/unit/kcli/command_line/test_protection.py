@@ -8,13 +8,16 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+import click
 import pytest
 
+from kcli import guard
 from kcli.cli import ALIASES, run
 from kcli.client import admin as admin_client
-from kcli.client.connection import Connection, contexts
+from kcli.client.connection import Connection, contexts, target
 from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.command_line.help_page import help_page
+from kcli.command_line.protection import APPROVED, guarding, use_connection
 from tests.support.broker import Broker
 from tests.support.nodes import CLUSTER_ID, HOST, OPEN_WITH_ACLS
 from tests.support.reference import command_contexts
@@ -341,3 +344,41 @@ def test_the_hosts_of_a_read_only_cluster_are_not_changed(kcli, monkeypatch):
         "upgrade --finalize",
     ):
         assert kcli(f"hosts {line}") == (1, "", READ_ONLY), line
+
+
+@pytest.fixture
+def approve(kcli):
+    """Asks the guard of one command line about the cluster of a context."""
+    with guarding(click.Context(click.Command("kcli"))):
+        yield lambda context: guard.approve_change(target.connection(None, None, context=context))
+
+
+def test_the_approval_of_one_context_does_not_open_another_protected_cluster(kcli, approve, monkeypatch):
+    kcli("context set prod --protected")
+    kcli(f"context set staging --bootstrap-server {HOST}:{free_port()} --protected")
+    monkeypatch.setenv(APPROVED, "staging")
+    approve("staging")
+    with pytest.raises(guard.ChangeRefused, match="context 'prod' is protected"):
+        approve("prod")
+
+
+def test_each_cluster_of_a_command_has_its_own_mark(kcli, approve):
+    address = f"{HOST}:{free_port()}"
+    kcli(f"context set archive --bootstrap-server {address} --read-only")
+    approve("prod")
+    with pytest.raises(guard.ChangeRefused, match="context 'archive' is read-only"):
+        approve("archive")
+
+
+def test_a_registry_is_guarded_by_the_cluster_that_stores_its_schemas(kcli, node):
+    kcli("context set prod --read-only")
+    other = f"--bootstrap-server {HOST}:{free_port()}"
+    url = f"http://{node.properties['schema.registry.listener']}"
+    assert kcli(f"schemas compatibility --set NONE --schema-registry {url} {other}") == (1, "", READ_ONLY)
+
+
+def test_the_commands_of_one_command_line_share_the_pin_of_their_cluster():
+    """kcli undo and kcli doctor --fix run other commands, which connect again."""
+    with guarding(click.Context(click.Command("kcli"))):
+        first, second, other = (use_connection(target.connection(f"{HOST}:{port}", None)) for port in (1, 1, 2))
+    assert first.pin is second.pin is not other.pin

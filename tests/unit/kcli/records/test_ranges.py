@@ -7,7 +7,7 @@ import pytest
 
 from kcli.errors import Failure, Setup
 from kcli.records.ranges.offset_range import Bounds, Estimate, OffsetRange, ReadProgress
-from kcli.records.ranges.options import parse_bounds, parse_bytes
+from kcli.records.ranges.options import parse_bounds, parse_bytes, parse_time
 from kcli.records.ranges.progress import progress_line
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli_protocol.records.batch import header
@@ -134,3 +134,9 @@ def test_options_that_make_no_sense_are_refused() -> None:
 def test_the_bar_shows_the_rate_and_the_time_left() -> None:
     line = progress_line(ReadProgress(250, 1000, 240, 50_000_000), elapsed_s=10)
     assert line == "[#####...............] 25%  240 records, 5.0 MB/s, 30 s left"
+
+
+@pytest.mark.parametrize("number", ["1798275395", "1798275395000000"])
+def test_a_time_in_another_unit_decides_no_change(number: str) -> None:
+    with pytest.raises(Setup, match="a number is a time in milliseconds"):
+        parse_time(number, changes=True)

@@ -87,6 +87,15 @@ async def test_a_connection_ends_after_the_earlier_responses_and_before_later_re
         assert world.end_offset() == end_offset
 
 
+async def test_a_connection_is_not_closed_while_an_earlier_response_still_waits(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault("Produce", topic="orders", delay=0.5)
+        world.fault("Produce", topic="users", close_connection=True)
+        waiting, closing = (world.send(world.produce_request((topic, 0))) for topic in ("orders", "users"))
+        response, error = await asyncio.gather(waiting, closing, return_exceptions=True)
+        assert (response.responses[0].partition_responses[0].base_offset, type(error)) == (0, Broken)
+
+
 async def test_a_producer_with_acks_0_learns_of_an_error_by_the_end_of_its_connection(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         world.fault("Produce", topic="users", error=REFUSED)
