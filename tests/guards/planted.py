@@ -344,7 +344,7 @@ KEEPING_DATA = (
         new="            if False:",
         harm="one fault loses several responses",
         tests=(
-            "tests/unit/server/local_control/test_faults.py::test_a_connection_is_not_closed_while_an_earlier_response_still_waits",
+            "tests/unit/server/local_control/test_faults.py::test_a_connection_is_not_closed_while_an_earlier_response_waits_for_replicas",
         ),
     ),
     GuardBug(

@@ -33,7 +33,7 @@ def test_the_monitor_sends_no_change_there_and_starts_over(tmp_path):
             with tempfile.TemporaryFile() as receipts:
                 command = CommandProcess(FormCommand(("topics", "create", "new")), cluster, receipts)
                 assert command.wait(60) == 1
-            assert changed in command.screen[0]
+            assert changed in " ".join(command.screen[0].split())
 
             loop.run_once()
             assert (loop.status.state, doctor_loop.snapshot) == (None, None)

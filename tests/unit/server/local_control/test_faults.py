@@ -1,10 +1,12 @@
 """What fault rules do to the requests of a connection, on a whole node in virtual time."""
 
 import asyncio
+from contextlib import closing
 
 import pytest
 
-from kcli.cluster.faults import remove_rules
+from kcli.cluster.faults import Fault, remove_rules
+from kcli.cluster.local_cluster import LocalCluster
 from kcli_protocol import api
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.api_versions import ApiVersionsRequest
@@ -12,12 +14,18 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsReq
 from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
 from kcli_protocol.messages.list_groups import ListGroupsRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
+from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
 from kcli_protocol.messages.share_fetch import AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest
+from kcli_protocol.records.batch import Record
+from kcli_protocol.records.build import build
 from kcli_server.interception.descriptions import describe_errors
 from kcli_server.interception.selector import CLIENT_APIS
-from tests.sim.client import Broken
+from kcli_server.local_control.interceptor import Interceptor
+from tests.sim.client import Broken, Connection
+from tests.sim.doors import BIRTH_MS
+from tests.sim.one_partition import Three
 from tests.support import login_node
 from tests.support.asking import KEYS
 from tests.support.error_places import ONLY_IN_KCLI, error_places, kafka_places, two_row_request, versions
@@ -87,13 +95,21 @@ async def test_a_connection_ends_after_the_earlier_responses_and_before_later_re
         assert world.end_offset() == end_offset
 
 
-async def test_a_connection_is_not_closed_while_an_earlier_response_still_waits(tmp_path) -> None:
-    async with InterceptedNode(tmp_path) as world:
-        world.fault("Produce", topic="orders", delay=0.5)
-        world.fault("Produce", topic="users", close_connection=True)
-        waiting, closing = (world.send(world.produce_request((topic, 0))) for topic in ("orders", "users"))
-        response, error = await asyncio.gather(waiting, closing, return_exceptions=True)
-        assert (response.responses[0].partition_responses[0].base_offset, type(error)) == (0, Broken)
+async def test_a_connection_is_not_closed_while_an_earlier_response_waits_for_replicas(tmp_path) -> None:
+    three = Three()
+    await three.up()
+    leader = three.nodes[1]
+    cluster = LocalCluster(str(tmp_path))
+    Fault(cluster, ["Produce"], skip=1, close_connection=True)
+    with closing(Interceptor(cluster.path, leader.broker)) as interceptor:
+        leader.intercept_clients(interceptor.intercept)
+        interceptor.reload()
+        connection = await three.nodes.network.host("client").dial(Connection, three.nodes.nodes[1].host, 9092)
+        rows = [PartitionProduceData(0, build([Record(0, BIRTH_MS, None, b"a")]))]
+        request = ProduceRequest(None, -1, 5000, [TopicProduceData("t", partition_data=rows)])
+        responses = [connection.send(KEYS["produce"], 9, request) for _ in range(2)]
+        first, second = await asyncio.gather(*responses, return_exceptions=True)
+    assert (first.responses[0].partition_responses[0].error_code, type(second)) == (ErrorCode.NONE, Broken)
 
 
 async def test_a_producer_with_acks_0_learns_of_an_error_by_the_end_of_its_connection(tmp_path) -> None:

@@ -173,7 +173,8 @@ def linked_directory(place):
 
 
 def test_what_a_linked_directory_declares_is_not_pruned(place, linked_directory):
-    assert "orders.old" not in place.manifest("diff", "kafka", "--prune")[0]
+    assert place.manifest("apply", "kafka", "--prune", "--yes")[2] == 0
+    assert "orders.old" in place.world.topics
 
 
 def test_a_directory_is_read_once_however_many_links_lead_to_it(place, linked_directory):
