@@ -459,7 +459,8 @@ def _report(
         options_used.pop(name, None)
     data = json_results.producer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     code = run.stopped.exit_code if isinstance(run.stopped, Stopped) else 0
-    return with_checks(Report(text, data, tuple(failures), exit_code=code), _check_limits(run, request))
+    advice = render.compression_notice(run.stats.bytes, run.batch_bytes)
+    return with_checks(Report(text, data, tuple(failures), exit_code=code, advice=advice), _check_limits(run, request))
 
 
 def _check_limits(run: ProducerResult, request: ProducerPerfRequest) -> list[CheckedLimit]:

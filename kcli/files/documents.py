@@ -142,6 +142,27 @@ def check(value: Any, schema: str, named: str, quick_item_check: Callable[[Any],
         raise Setup("\n".join([f"{named} is invalid", *shown_errors, *note]))
 
 
+def mistyped_fields(value: Any, schema: str, named: str) -> list[str]:
+    """A warning for each field of a valid document that is ignored, and resembles one that the schema has."""
+    root = _schema(schema)
+
+    def search(values: list[Any], part: Mapping[str, Any], place: str) -> Iterator[str]:
+        """Search all values that a part of the schema describes at once: a list may have a million rows."""
+        part = root["$defs"][part["$ref"].rpartition("/")[2]] if "$ref" in part else part
+        if part.get("items", {}).get("type") == "object":
+            yield from search([row for rows in values for row in rows], part["items"], f"{place}[]")
+        known = part.get("properties", {})
+        for field in sorted(set().union(*values)) if known else ():
+            path = f"{place}.{field}" if place else field
+            if field not in known:
+                if meant := spelling.nearest(field, known):
+                    yield f"Warning: {named} has the field {path}, which is ignored. Did you mean {meant}?"
+            elif not {"items", "properties", "$ref"}.isdisjoint(known[field]):
+                yield from search([row[field] for row in values if field in row], known[field], path)
+
+    return [*search([value], root, "")]
+
+
 def _value(text: bytes) -> Any:
     """Parse JSON in UTF-8, UTF-16 or UTF-32. Raises ValueError."""
     try:

@@ -203,6 +203,7 @@ def merge_results(runs: Sequence[ProducerResult]) -> ProducerResult:
         min(run.started_ms for run in runs),
         measurements,
         next((run.stopped for run in runs if run.stopped), None),
+        sum(run.batch_bytes for run in runs),
     )
 
 

@@ -56,6 +56,7 @@ class ProducerResult(NamedTuple):
     steady           the records after the warm-up
     steady_from_due  their latencies from the time at which they were due
     stopped          why it ended early, if it did
+    batch_bytes      the size of the delivered batches, after compression
     """
 
     stats: RunStats
@@ -69,6 +70,7 @@ class ProducerResult(NamedTuple):
     started_ms: int  # since 1970
     measurements: Measurements  # nothing, unless the run was metered
     stopped: BaseException | None
+    batch_bytes: int = 0
 
 
 class ProducerRun:
@@ -99,6 +101,7 @@ class ProducerRun:
         self._due = Latencies() if self._pace.limited else None
         self._steady_due = Latencies()
         self._sent = self._failed = 0
+        self._batch_bytes = 0
         self._reasons: dict[str, int] = {}
         self._meter: Meter | None = None
         self._brokers_failure: Failure | None = None  # set when the brokers have stopped accepting records
@@ -154,6 +157,7 @@ class ProducerRun:
             started_ms,
             self._meter.rows if self._meter else {},
             stopped or self._brokers_failure,
+            self._batch_bytes,
         )
 
     def _measure_end_state(self, producer: Producer, now_ms: float) -> None:
@@ -222,6 +226,7 @@ class ProducerRun:
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         now_ms = self._last_accepted_ms = self._now()
+        self._batch_bytes += batch.size
         if self._meter:
             self._meter.delivered(topic, batch.count, batch.size, HEADER_SIZE + batch.plain_size)
         if now_ms >= self._acknowledged_ms + SAME_MOMENT_MS:

@@ -4,12 +4,15 @@ from collections.abc import Mapping
 from decimal import ROUND_HALF_UP, Decimal
 
 from kcli.perf.model import MB, Latencies, StatsWindow, per_second
+from kcli.text.units import format_size
 
 CONSUMED = (
     "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, "
     "fetch.nMsg.sec"
 )
 HEADER, DETAILED_HEADER = f"start.time, end.time, {CONSUMED}", f"time, threadId, {CONSUMED}"
+# Real records, even JSON logs, rarely shrink to less than this share.
+UNLIKELY_COMPRESSION = 0.05
 
 
 def decimal(value: float, places: int) -> str:
@@ -139,4 +142,14 @@ def end_to_end(latencies: Latencies) -> str:
         f"{latencies.records} records read end to end, {decimal(latencies.average_ms, 2)} ms avg latency, "
         f"{decimal(latencies.max_us / 1000, 2)} ms max latency, {decimal(p50, 2)} ms 50th, {decimal(p95, 2)} ms 95th, "
         f"{decimal(p99, 2)} ms 99th, {decimal(p999, 2)} ms 99.9th."
+    )
+
+
+def compression_notice(counted_bytes: int, batch_bytes: int) -> str | None:
+    """A line for a run whose records are so repetitive that its MB/sec says little about the brokers."""
+    if not 0 < batch_bytes < counted_bytes * UNLIKELY_COMPRESSION:
+        return None
+    return (
+        f"Compression has shrunk the records to {batch_bytes / counted_bytes:.1%}: the brokers got only "
+        f"{format_size(batch_bytes)} of {format_size(counted_bytes)}. Real records are likely to be more varied."
     )

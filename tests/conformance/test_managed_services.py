@@ -139,3 +139,10 @@ def test_a_copy_of_a_topic_without_replicas_gets_the_default(services: Services)
     assert result.returncode == 0, result.stderr
     assert services.data("kafka", "topics describe copied")["topics"][0]["replicationFactor"] == 3
     services.output("kafka", "topics delete copied --yes")
+
+
+def test_a_deleted_topic_without_replicas_returns_with_the_default(services: Services) -> None:
+    for command in ("topics create refunds", "topics delete refunds --yes", "topics undo --yes"):
+        services.output("event-hubs", command)
+    assert services.data("kafka", "topics describe refunds")["topics"][0]["replicationFactor"] == 3
+    services.output("kafka", "topics delete refunds --yes")

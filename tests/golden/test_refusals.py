@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin, connect
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
@@ -128,3 +129,11 @@ def test_a_refusal_is_explained(node: Node, calls: Calls, tmp_path: Path, rewrit
         return plain(text.replace(node.bootstrap, "BROKERS"))
 
     datadriven.run(EXPLAINED, answer_to, rewrite=rewrite)
+
+
+def test_a_missing_acl_is_not_taken_for_what_a_cluster_does_not_offer(node: Node, port: int) -> None:
+    with connect(Connection(((HOST, node.port),), {})) as anonymous, super_user(port) as admin:
+        assert (anonymous.lacks_cluster_acls(), admin.lacks_cluster_acls()) == (True, False)
+        with pytest.raises(Refused) as denied:
+            anonymous.describe_log_dirs(node.node_id)
+        assert not is_not_offered(anonymous, denied.value)

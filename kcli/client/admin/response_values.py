@@ -26,7 +26,9 @@ def error_of(row: Any) -> Refused | None:
 
         refused.advice = new_settings.advice_on_refusal(refused.message)
     elif row.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
-        refused.advice = "This user or client id has used up its controller_mutation_rate. Try again later."
+        refused.advice = (
+            "This user or client id has used up its controller_mutation_rate, which dry runs use, too. Try again later."
+        )
     return refused
 
 

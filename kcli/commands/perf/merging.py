@@ -12,7 +12,7 @@ from math import ceil
 from typing import Any, NamedTuple
 
 from kcli.commands.perf import render
-from kcli.errors import Setup
+from kcli.errors import Setup, few_of
 from kcli.perf import hdr_histogram, json_results
 from kcli.perf.model import Latencies, StatsWindow
 from kcli.text.quantities import MAX_LONG
@@ -22,6 +22,17 @@ Result = Mapping[str, Any]
 NamedResult = tuple[str, Result]
 
 PRODUCER, CONSUMER = "producer-perf-test", "consumer-perf-test"
+# These options and configs are expected to differ between the machines of one test.
+OWN_OPTIONS = (
+    "bootstrap_server",
+    "random_seed",
+    "group",
+    "bootstrap.servers",
+    "client.id",
+    "group.id",
+    "transactional.id",
+    "transactional_id",
+)
 MAX_INTERVALS = 10_000
 # If all runs were active for less of the whole time, the user is warned.
 MIN_OVERLAP = 0.8
@@ -223,6 +234,17 @@ def _consumer_fields(results: Sequence[Result], series: Sequence[Result]) -> dic
     }
 
 
+def _differing_options(results: Sequence[Result]) -> str:
+    """The options and configs that are not the same in all runs, each with its values."""
+    descriptions = []
+    for part in ("run", "client"):
+        for name in sorted({name for result in results for name in result[part]} - {*ADDED_OPTIONS, *OWN_OPTIONS}):
+            values = dict.fromkeys(str(result[part].get(name, "-")) for result in results)
+            if len(values) > 1:
+                descriptions.append(f"{name} ({few_of(values)})")
+    return ", ".join(descriptions)
+
+
 def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | None) -> list[str]:
     cautions = []
     if overlap is None:
@@ -235,6 +257,8 @@ def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | Non
             f"The runs overlapped for only {overlap['elapsed_ms'] / merged['elapsed_ms']:.0%} of the time. Start them "
             "together, with the same --duration."
         )
+    if differing := _differing_options([result for _, result in runs]):
+        cautions.append(f"The runs have different options or client configs: {differing}.")
     if old_names := [name for name, result in runs if "started_ms" not in result]:
         cautions.append(f"An earlier release wrote {', '.join(old_names)}: the start is known only to the second.")
     for field, subject in (("latency_ms", "latencies"), ("corrected_latency_ms", "corrected latencies")):

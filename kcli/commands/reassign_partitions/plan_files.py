@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcli.client.model.moves import ReassignmentPlan
+from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Setup
 from kcli.files import documents
 from kcli.reassignments import render
@@ -20,6 +21,8 @@ def read_plan(path: str) -> ReassignmentPlan:
         if field in document and "partitions" not in document:
             command = f"jq .{field} {shlex.quote(path)} > plan.json"
             raise Failure(f"The plan in {path} is the value of a field, '{field}'", f"To extract it: {command}")
+    for warning in documents.mistyped_fields(document, "reassignment", path):
+        print_safely(warning, err=True)
     return parse_plan(document)
 
 

@@ -13,6 +13,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
 from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, ask
+from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
@@ -183,6 +184,8 @@ def read_snapshot(path: str) -> tuple[ClusterLayout, Mapping[str, int]]:
     # The quick check needs the parsed document, so the schema is checked afterwards.
     document = documents.load(path, "snapshot", quick_check=lambda _: True)
     documents.check(document, "snapshot", path, snapshots.quick_check(document))
+    for warning in (*documents.mistyped_fields(document, "snapshot", path), *snapshots.capacity_warnings(document)):
+        print_safely(warning, err=True)
     return snapshots.parse_snapshot(document, path), document.get("minInsyncReplicas", {})
 
 

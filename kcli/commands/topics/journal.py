@@ -61,7 +61,7 @@ def _create_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     if dry_run:
         return Report(_outlook(lines), data)
     topics = [
-        NewTopic(row["topic"], row["partitionCount"], row["replicationFactor"], (), row["configs"] or {})
+        NewTopic(row["topic"], row["partitionCount"], row["replicationFactor"] or None, (), row["configs"] or {})
         for row in rows
     ]
     raise_first_error(carry_out(TopicCreation(admin, topics).plan(UNDO, change.id), Prompt(lines, QUESTION, yes)))
@@ -71,7 +71,10 @@ def _create_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
 def _creation_line(row: RecordedTopic) -> str:
     configs = row["configs"]
     settings = ["its settings are unknown"] if configs is None else map("=".join, configs.items())
-    layout = [count_of(row["partitionCount"], "partition"), f"replication factor {row['replicationFactor']}"]
+    layout = [
+        count_of(row["partitionCount"], "partition"),
+        f"replication factor {row['replicationFactor'] or 'unknown'}",
+    ]
     return f"  create {row['topic']}: {', '.join([*layout, *settings])}"
 
 

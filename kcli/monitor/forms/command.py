@@ -143,7 +143,7 @@ def milliseconds(value: str, min_bare_number: int = MIN_BARE_DURATION_MS) -> int
             raise Usage(f"Add a unit to {value}: {value}d, {value}h, {value}m, {value}s or {value}ms")
         return int(value)
     try:
-        return parse_duration_ms(value.lower())
+        return parse_duration_ms(value)
     except ValueError:
         raise Usage(f"'{value}' is not a duration: enter 7d, 12h, 30m, 10s or 500ms") from None
 

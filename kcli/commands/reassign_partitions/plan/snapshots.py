@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from statistics import median_low
 from typing import Any
@@ -153,6 +153,17 @@ def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
     )
     leaderless = frozenset(key for key, row in rows.items() if row.get("offline"))
     return ClusterLayout(document.get("clusterId"), layout, leaderless, _log_dirs(alive, rows))
+
+
+def capacity_warnings(document: Mapping[str, Any]) -> Iterator[str]:
+    """Warn where somebody has raised the capacity of a broker, and not the numbers that go with it."""
+    for row in document["brokers"]:
+        capacities = [entry.get("capacityBytes") for entry in row.get("directories", ())]
+        if capacities and None not in capacities and (row.get("capacityBytes") or 0) > sum(capacities):
+            yield (
+                f"Warning: capacityBytes of broker {row['id']} is more than that of its directories. For larger disks, "
+                "raise both capacityBytes and freeBytes, of the broker and of its directories."
+            )
 
 
 def _known(row: Row, field: str, default: int) -> int:

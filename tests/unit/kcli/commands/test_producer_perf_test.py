@@ -36,6 +36,14 @@ def test_all_records_are_written(kcli: Kcli) -> None:
     assert (len(values), {len(value or b"") for value in values}) == (2345, {77})
 
 
+def test_payloads_that_compress_unusually_well_are_pointed_out(kcli: Kcli, tmp_path: Path) -> None:
+    (tmp_path / "one.json").write_text(json.dumps({"note": "the same text " * 70}))
+    zstd = "--num-records 2000 --command-property compression.type=zstd linger.ms=100"
+    _, err, code = perf(kcli, f"--payload-file {tmp_path}/one.json {zstd}")
+    assert (err.startswith("Compression has shrunk the records to "), code) == (True, 0)
+    assert perf(kcli, f"--record-size 1000 {zstd}")[1:] == ("", 0)
+
+
 @pytest.mark.parametrize("trouble", [DROP, LOSE, MOVE])
 def test_a_run_survives_broker_failures_without_loss_or_duplicates(kcli: Kcli, trouble: str) -> None:
     kcli.cluster.troubles = [None, None, trouble, None, trouble]

@@ -152,3 +152,15 @@ def test_complaints_about_a_large_document_come_soon() -> None:
     rows = [{"topic": index} for index in range(100_000)]
     with pytest.raises(Setup, match="and 90 more, at least"):
         documents.check({"version": 1, "partitions": rows}, "reassignment", "x")
+
+
+def test_fields_that_resemble_known_ones_cause_a_warning() -> None:
+    snapshot = {"brokers": [{"id": 0, "capacity": 1, "note": "new"}, {"id": 1, "Cordoned": True}], "partitions": []}
+    assert documents.mistyped_fields(snapshot, "snapshot", "a.json") == [
+        "Warning: a.json has the field brokers[].Cordoned, which is ignored. Did you mean cordoned?",
+        "Warning: a.json has the field brokers[].capacity, which is ignored. Did you mean capacityBytes?",
+    ]
+    plan = {"version": 1, "partitions": [{"topic": "a", "partition": 0, "replicas": [1], "logDirs": ["/b"]}]}
+    assert documents.mistyped_fields(plan, "reassignment", "b.json") == [
+        "Warning: b.json has the field partitions[].logDirs, which is ignored. Did you mean log_dirs?"
+    ]

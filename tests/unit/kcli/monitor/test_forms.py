@@ -7,6 +7,7 @@ import pytest
 from kcli.doctor.model import WARNING, Finding
 from kcli.errors import Usage
 from kcli.monitor.forms import FORMS, fix_command, form_command
+from kcli.monitor.forms.command import milliseconds
 
 CLUSTER_OPTIONS = ("--context", "x")
 ELECT = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")
@@ -88,6 +89,12 @@ def test_every_form_has_an_example() -> None:
 def test_an_incomplete_or_wrong_form_is_refused(example: str) -> None:
     with pytest.raises(Usage):
         form_command(fields_of(example))
+
+
+def test_a_capital_m_is_not_taken_for_minutes() -> None:
+    assert (milliseconds("6m"), milliseconds("7D")) == (360_000, 604_800_000)
+    with pytest.raises(Usage, match="'6M' is not a duration"):
+        milliseconds("6M")
 
 
 def test_a_secret_setting_is_neither_shown_nor_taken_for_the_name_of_a_file() -> None:

@@ -105,6 +105,15 @@ def test_a_run_that_a_merged_result_holds_is_not_counted_again() -> None:
         merged(merged(*runs), runs[1])
 
 
+def test_options_and_configs_that_differ_are_listed() -> None:
+    first = result(0, 3, 100) | {"client": {"acks": "all", "client.id": "host1"}}
+    second = result(1, 3, 50) | {"client": {"acks": "0", "client.id": "host2"}}
+    second["run"]["record_size"] = 1000
+    assert merged(first, second)["merged"]["cautions"] == [
+        "The runs have different options or client configs: record_size (10, 1000), acks (all, 0)."
+    ]
+
+
 def test_a_run_with_failed_records_is_named() -> None:
     assert merged(result(0, 3, 100), result(1, 3, 50) | {"failed": 7})["merged"]["cautions"] == [
         "Some records of host2.json were not accepted; the latencies leave them out."

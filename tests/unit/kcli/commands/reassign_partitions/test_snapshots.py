@@ -105,3 +105,10 @@ def test_added_brokers_fill_the_smallest_racks_and_have_the_median_capacity():
         (7, "a", Disk(200, 200)),
         (8, "b", Disk(200, 200)),
     ]
+
+
+def test_a_capacity_that_was_raised_alone_causes_a_warning() -> None:
+    broker = {"id": 2, "capacityBytes": 100, "freeBytes": 40, "directories": [{"path": "/a", "capacityBytes": 100}]}
+    assert [*snapshots.capacity_warnings({"brokers": [broker]})] == []
+    (warning,) = snapshots.capacity_warnings({"brokers": [broker | {"capacityBytes": 400}]})
+    assert warning.startswith("Warning: capacityBytes of broker 2 is more than that of its directories.")
