@@ -10,7 +10,7 @@ import socket
 import struct
 import time
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from kcli.client.connection import Address
 from kcli.client.connection.properties import advice_on_value
@@ -69,10 +69,10 @@ def _session(protocol: str, address: Address, settings: Mapping[str, str], timeo
     login = _log_in(settings, address) if protocol.startswith("SASL") else None
     tls_context = _tls_context(settings) if protocol.endswith("SSL") else None
     buffer_sizes, deadline = _buffer_sizes(settings), Deadline(timeout_s)
-    connected, lifetime_ms = _connect(address, deadline, buffer_sizes), 0
+    connected, lifetime_ms = _connect(address, deadline, buffer_sizes, tls_context), 0
     try:
         if tls_context:
-            connected = _start_tls(connected, tls_context, address, deadline)
+            _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
         if login:
             lifetime_ms = _authenticate(connected, settings, login, address, deadline)
     except BaseException:
@@ -146,7 +146,10 @@ def _buffer_sizes(settings: Mapping[str, str]) -> dict[int, int]:
     return sizes
 
 
-def _connect(address: Address, deadline: Deadline, buffers: Mapping[int, int]) -> socket.socket:
+def _connect(
+    address: Address, deadline: Deadline, buffers: Mapping[int, int], tls_context: "ssl.SSLContext | None"
+) -> socket.socket:
+    """With a `tls_context`, the socket is ready for its handshake."""
     host, port = address
     try:
         # As bytes: with text, getaddrinfo imports the IDNA codec, which takes longer than connecting.
@@ -161,6 +164,9 @@ def _connect(address: Address, deadline: Deadline, buffers: Mapping[int, int]) -
         for attempt, (family, socket_type, protocol, _, socket_address) in enumerate(attempts):
             remaining_s = deadline.left_s()
             connected = socket.socket(family, socket_type, protocol)
+            if tls_context:
+                # Before connecting: Python 3.11 leaks a socket that it wraps after the peer has reset the connection.
+                connected = tls_context.wrap_socket(connected, server_hostname=host, do_handshake_on_connect=False)
             connected.settimeout(
                 min(ADDRESS_TIMEOUT_S, remaining_s)
                 if attempt < len(addresses) - 1
@@ -184,9 +190,7 @@ def _connect(address: Address, deadline: Deadline, buffers: Mapping[int, int]) -
     raise Unreachable(f"No broker answers at {host}:{port}") from last_error
 
 
-def _start_tls(
-    connected: socket.socket, context: "ssl.SSLContext", address: Address, deadline: Deadline
-) -> socket.socket:
+def _start_tls(connected: "ssl.SSLSocket", address: Address, deadline: Deadline) -> None:
     import ssl  # as above
 
     from kcli_security import tls
@@ -194,7 +198,7 @@ def _start_tls(
     host, port = address
     try:
         connected.settimeout(deadline.left_s())  # for the whole handshake
-        return context.wrap_socket(connected, server_hostname=host)
+        connected.do_handshake()
     except TimeoutError as error:
         raise Unreachable(f"The broker at {host}:{port} did not answer the TLS handshake in time") from error
     except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError) as error:

@@ -1,13 +1,17 @@
 """Connections with TLS, PLAIN and SCRAM, and refused settings."""
 
+import gc
 import shutil
 import socket
 import ssl
 import struct
 import subprocess
+import sys
 import threading
 from collections.abc import Callable, Mapping
 from pathlib import Path
+from types import FrameType
+from typing import Any
 
 import pytest
 
@@ -145,6 +149,23 @@ def test_a_balancer_without_brokers_hangs_up_on_tls() -> None:
         with pytest.raises(HungUp, match="closed the connection during the TLS handshake"):
             connect(("localhost", listener.getsockname()[1]), {"security.protocol": "SSL"}, 5)
         thread.join()
+
+
+def test_a_connection_that_is_reset_before_the_tls_handshake_leaves_no_socket_open() -> None:
+    """A broker that stops resets the connections that it has not accepted yet."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+
+        def reset_after_connecting(frame: FrameType, event: str, function: Any) -> None:
+            if event == "c_return" and function.__name__ == "connect":
+                listener.close()
+
+        sys.setprofile(reset_after_connecting)
+        try:
+            with pytest.raises(Unreachable, match="closed the connection during the TLS handshake"):
+                connect(listener.getsockname(), {"security.protocol": "SSL"}, 5)
+        finally:
+            sys.setprofile(None)
+    gc.collect()  # an open socket causes a warning, which fails the test
 
 
 def test_a_broker_that_is_silent_during_the_handshake_is_reported() -> None:
