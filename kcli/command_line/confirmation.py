@@ -16,7 +16,7 @@ from kcli.command_line import cluster_names, prompts, protection
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.command_line.options import output_format, print_notice
-from kcli.command_line.printing import print_safely
+from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import Failure, Setup
 
 # Longer plans are cut to so many lines.
@@ -62,7 +62,7 @@ def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
     if len(lines) > MAX_SHOWN and not is_whole:
         lines = [*lines[: MAX_SHOWN - 2], f"and {len(lines) - MAX_SHOWN + 1} more", lines[-1]]
     for line in lines:
-        print_safely(line, err=True)
+        print_safely(fit_notice(line), err=True)
 
 
 def confirm(prompt: Prompt, subject: Subject | None = None) -> None:

@@ -51,6 +51,8 @@ MAIN_OPTIONS = {
     "share-groups": "--group",
     "streams-groups": "--group",
     "groups describe": "--group",
+    "groups reset": "--group",
+    "groups delete": "--group",
     "lag": "--group",
     "streams-application-reset": "--application-id",
     "client-metrics": "--name",
@@ -93,7 +95,7 @@ CHANGES = {
     "cluster add", "cluster remove", "cluster wipe", "cluster user", "cluster unregister",
     "cluster unregister-controller", "hosts up", "hosts start", "hosts stop", "hosts restart", "hosts add",
     "hosts drain", "hosts remove", "hosts upgrade", "cluster compact", "cluster reset",
-    "storage format", "console-producer",
+    "storage format", "console-producer", "groups reset", "groups delete",
 }  # fmt: skip
 # The parser gives these flags their help, wherever they are declared. All other commands accept --yes, too.
 FLAG_HELP = {

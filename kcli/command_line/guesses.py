@@ -35,7 +35,7 @@ VERBS = {
     **dict.fromkeys(("delete", "del", "rm", "remove"), "delete"),
     **dict.fromkeys(("reset", "seek"), "reset"),
 }
-_GROUP_PHRASES = {"lag": "lag", "members": "groups describe --members"}
+_GROUP_PHRASES = {"lag": "lag", "reset": "groups reset", "members": "groups describe --members"}
 # For a command and the next word, the words that take their place. That word may also be one of VERBS.
 PHRASES: Mapping[str, Mapping[str, str]] = {
     "topics": {
@@ -51,10 +51,11 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
     "configs": {"list": "configs describe", "describe": "configs describe", "alter": "configs alter"},
     "groups": {
         **_GROUP_PHRASES,
-        **{action: f"groups {action}" for action in ("list", "describe")},
+        **{action: f"groups {action}" for action in ("list", "describe", "delete")},
         **{action: f"consumer-groups {action}" for action in ("reset-offsets", "delete-offsets", "copy")},
         "offsets": "groups describe",
         "--describe": "groups describe",
+        "--delete": "groups delete",
     },
     "consumer-groups": {
         **_GROUP_PHRASES,
@@ -152,6 +153,15 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("-a", "--all", "--all-groups"), ""),
     },
     "groups describe": dict.fromkeys(("--all", "--all-groups", "--offsets", "--lag", "--state"), ""),
+    "groups reset": {
+        **dict.fromkeys(("--to-earliest", "--earliest", "--oldest", "--to-start", "--to-beginning"), "--to=earliest"),
+        **dict.fromkeys(("--to-latest", "--latest", "--newest", "--to-end"), "--to=latest"),
+        **dict.fromkeys(("--to-datetime", "--to-time", "--to-timestamp", "--by-duration", "--since"), "--to={}"),
+        **dict.fromkeys(("--execute", "--all-topics"), ""),
+        "--offset": "--to-offset={}",
+        "--shift": "--shift-by={}",
+        "--topics": "--topic={}",
+    },
 }  # fmt: skip
 
 _YES = "To go ahead without the prompt: --yes"
@@ -170,6 +180,7 @@ OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
         "--timestamp": 'A line of --input json can have one: {"timestamp": 1769860800000, "value": "a"}',
     },
     "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": _YES, "--force": _YES},
+    "groups reset": dict.fromkeys(("-p", "--partition", "--partitions"), "Add partitions to the topic: -t orders:0,1"),
     "configs": {"--config": "To set it: --add-config NAME=VALUE"},
 }
 _EMPTY_TOPIC = "To delete all records: kcli delete-records TOPIC --before latest"

@@ -15,7 +15,7 @@ A body with many options gets them as one NamedTuple (`gathered`). The names tha
 import functools
 import sys
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -91,6 +91,8 @@ __all__ = [
 
 # The key in click's context for the reports that are returned instead of printed.
 REPORTS = "kcli.reports"
+# A command that is run for its report gets these options as they were typed.
+PASSED_ON = ("bootstrap-server", "command-config", "output")
 
 
 # The parser writes the help of these two, and adds --yes to a command that has only --dry-run.
@@ -129,11 +131,16 @@ def output(body: Callable[..., Report]) -> Body:
     return option(print_report)
 
 
-def run_for_report(command: click.Command, context: click.Context) -> Report:
-    """Run another command that has `output`, and return its Report instead of printing it."""
+def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> Report:
+    """Run another command on the cluster of this call, and return its Report instead of printing it."""
+    context = click.get_current_context()
+    values = [(option, context.params[option.replace("-", "_")]) for option in PASSED_ON]
+    values += [("command-property", pair) for pair in context.params["command_property"]]
+    passed_on = [f"--{option}={value}" for option, value in values if value is not None]
     reports = context.meta[REPORTS] = list[Report]()
     try:
-        command.invoke(context)
+        with command.make_context(name, [*words, *passed_on], context.parent) as other_context:
+            command.invoke(other_context)
     finally:
         del context.meta[REPORTS]
     return reports[0]

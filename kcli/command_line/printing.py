@@ -22,7 +22,7 @@ def print_safely(text: str, *, nl: bool = True, err: bool = False, alarms: Seque
     """
     if (sys.stderr if err else sys.stdout).isatty():
         text = "\n".join(map(_escape_line, text.split("\n")))
-        if alarms and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb":
+        if alarms and not os.environ.get("NO_COLOR") and not _is_dumb_terminal():
             words = "|".join(map(re.escape, alarms))
             text = re.sub(rf"(?<!\S)(?:{words})(?![\w-])", lambda match: RED.format(match[0]), text)
     # A name may contain what looks like a colour code, which click would remove in a pipe.
@@ -32,7 +32,7 @@ def print_safely(text: str, *, nl: bool = True, err: bool = False, alarms: Seque
 def fit_notice(text: str) -> str:
     """Sentences for standard error. On a terminal they are wrapped between words, except under a script's name."""
     columns = terminal_columns(err=True)
-    if columns is None or len(text) <= columns or is_script_call():
+    if columns is None or len(text) <= columns or is_script_call() or _is_dumb_terminal():
         return text
     # Scripts do not wait for this import.
     from kcli.text.wrapping import wrap_notice
@@ -62,6 +62,11 @@ def table_layout(output: str) -> AbstractContextManager[None]:
     from kcli.text import tables
 
     return tables.on_terminal(terminal_columns() if output == "text" else None)
+
+
+def _is_dumb_terminal() -> bool:
+    """Such output is shown by another program, which wraps it: an editor, or the monitor's page."""
+    return os.environ.get("TERM") == "dumb"
 
 
 def _escape_line(line: str) -> str:

@@ -9,7 +9,7 @@ from kcli.changes.all_changes import ToolChange
 from kcli.changes.journal import UNDO
 from kcli.client.connection import Connection
 from kcli.command_line import options, suggestions
-from kcli.command_line.printing import print_safely
+from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import Failure
 from kcli.report import Report
 
@@ -19,8 +19,6 @@ EXAMPLES = """
     kcli undo 20261222-101500
 """
 SEE_HISTORY = "See 'kcli history'."
-# The tool's own `undo` gets these options as they were typed.
-PASSED_ON = ("bootstrap-server", "command-config", "output")
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
@@ -37,21 +35,12 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     change = _last_change(cluster_id) if entry is None else _named_change(entry, cluster_id)
     if entry is None and change_history.is_finished_undo(change.entry) and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
-    print_safely(f"Change {change.id}, by kcli {change.tool}: {change.summary}", err=True)
+    print_safely(fit_notice(f"Change {change.id}, by kcli {change.tool}: {change.summary}"), err=True)
     flags = [flag for flag, is_set in (("--dry-run", dry_run), ("--yes", yes)) if is_set]
-    context = click.get_current_context()
     # Without an id a tool also continues an undo that was interrupted.
-    arguments = [*([] if entry is None else [entry]), *flags, *_typed_options(context)]
-    undo = all_changes.subcommand(change.tool, UNDO)
-    with undo.make_context(f"{change.tool} {UNDO}", arguments, context.parent) as undo_context:
-        report = options.run_for_report(undo, undo_context)
+    arguments = [*([] if entry is None else [entry]), *flags]
+    report = options.run_for_report(all_changes.subcommand(change.tool, UNDO), f"{change.tool} {UNDO}", arguments)
     return report._replace(data={"tool": change.tool, "id": change.id, "result": report.data})
-
-
-def _typed_options(context: click.Context) -> list[str]:
-    values = [(name, context.params[name.replace("-", "_")]) for name in PASSED_ON]
-    values += [("command-property", pair) for pair in context.params["command_property"]]
-    return [f"--{name}={value}" for name, value in values if value is not None]
 
 
 def _last_change(cluster_id: str | None) -> ToolChange:

@@ -106,6 +106,13 @@ def suggest_group(admin: Admin, group: str) -> str | None:
     return did_you_mean(group, [listed.id for listed in admin.list_groups()])
 
 
+def missing_group(admin: Admin, group: str) -> Failure:
+    """The failure for a group that does not exist, with a similar name or else the command that lists groups."""
+    suggestion = suggest_group(admin, group)
+    command = () if suggestion else ("groups", "list")
+    return Failure(f"There is no group {group}", suggestion or "See which groups exist:", command=command)
+
+
 def list_positions(
     admin: Admin, partitions: Collection[TopicPartition], place: int, failed: Failed
 ) -> dict[TopicPartition, LogPosition]:

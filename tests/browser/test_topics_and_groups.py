@@ -95,7 +95,7 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     editor.press("Reset offsets")
     expect(editor.dialog.get_by_role("radio", checked=True)).to_have_count(0)
     editor.press("Close")
-    editor.change("Reset offsets", {"a time": True, "Time": "2026-01-31 15:00"}, preview="3 -> 1, repeats 2 record(s)")
+    editor.change("Reset offsets", {"a time": True, "Time": "2026-01-31 15:00"}, preview="3 -> 1, repeats 2 records")
     editor.change(
         "Reset offsets", {"an offset": True, "Offset": "2", "Topic": topic, "Partitions": "0"}, preview="skips 1"
     )

@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from tests.support.terminal import Terminal
 
 SCHEMAS = ROOT / "schemas" / "output"
 SECONDS = 60
+XTERM = {"TERM": "xterm", "COLUMNS": "80"}
 END_MARK = b"(end)"
 
 
@@ -40,7 +41,7 @@ class Kcli:
     def on_terminal(self, line: str, until_shown: bytes | None = None) -> tuple[list[str], int]:
         """The lines that a terminal of 80 columns shows, and the exit code. Ctrl-C follows `until_shown`."""
         with closing(Terminal()) as terminal, os.fdopen(terminal.theirs, "wb") as screen:
-            with self.running(line, stdin=subprocess.DEVNULL, stdout=screen, stderr=screen) as process:
+            with self.running(line, XTERM, stdin=subprocess.DEVNULL, stdout=screen, stderr=screen) as process:
                 if until_shown is not None:
                     terminal.shows(until_shown)
                     process.send_signal(signal.SIGINT)
@@ -51,9 +52,11 @@ class Kcli:
             return terminal.shown.removesuffix(END_MARK).decode().splitlines(), code
 
     @contextmanager
-    def running(self, line: str, **streams: object) -> Iterator["subprocess.Popen[bytes]"]:
+    def running(
+        self, line: str, variables: Mapping[str, str] = {}, **streams: object
+    ) -> Iterator["subprocess.Popen[bytes]"]:
         args = [sys.executable, "-m", "kcli", *line.split(), "--bootstrap-server", self.cluster.bootstrap]
-        environment = {**os.environ, "PYTHONPATH": str(ROOT), "COLUMNS": "80"}
+        environment = {**os.environ, "PYTHONPATH": str(ROOT), **variables}
         chosen = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | streams
         with subprocess.Popen(args, cwd=self._work, env=environment, **chosen) as process:  # type: ignore[call-overload]
             try:

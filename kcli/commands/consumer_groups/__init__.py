@@ -82,7 +82,7 @@ def check_options(given: Given) -> None:
 
 
 def _check_reset(given: Given) -> None:
-    if not shared.has_execute_or_dry_run(given):
+    if not shared.has_execute_or_dry_run(given) and not options.is_short_form_on_terminal():
         print_safely(NO_EXECUTE, err=True)
     shared.check_groups(given, "reset-offsets", "[all-groups], [group]")
     given.exclude(shared.EXCLUSIVE_SCENARIOS)

@@ -8,7 +8,7 @@ from kcli.client.model.groups import DEAD, EMPTY
 from kcli.command_line import dry_runs, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import Refused
-from kcli.groups import delete_committed, lookup
+from kcli.groups import delete_committed, lookup, results
 from kcli.groups.changes import GroupDeletion
 from kcli.groups.options import GroupsRequest
 from kcli.groups.render import consumer_groups as render
@@ -33,7 +33,9 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
             {"group": name, "error": refused.name, "message": refused.message} for name, refused in failed.items()
         ],
     }
-    return Report(render.deleted(answers), data, unknown.error_lines(missing), failed=bool(failed))
+    report = Report(render.deleted(answers), data, unknown.error_lines(missing), failed=bool(failed))
+    reasons = {name: refused.message for name, refused in failed.items()}
+    return results.deletion_report(report, [name for name in answers if name not in failed], reasons)
 
 
 def _planned_deletion(admin: Admin, names: Sequence[str], missing: lookup.Failed) -> Report:

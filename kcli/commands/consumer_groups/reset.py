@@ -15,7 +15,7 @@ from kcli.command_line import confirmation, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.printing import print_safely
 from kcli.errors import Refused
-from kcli.groups import lookup, reset_scope
+from kcli.groups import lookup, reset_scope, results
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
@@ -32,7 +32,9 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
     plans_of_file = scenario.read_file(names)
     states, inactive = _inactive_groups(admin, names, failed)
-    notes = [render.active_group_error(name, state) for name, state in states.items() if request.execute]
+    has_own_view = results.has_own_view(request)
+    active_error = render.has_members_error if has_own_view else render.active_group_error
+    notes = [active_error(name, state) for name, state in states.items() if request.execute]
     # A dry run includes the groups that still have members, so that it can be judged before they are stopped.
     committed = lookup.committed_offsets(admin, inactive if request.execute else (*inactive, *states), failed)
     if plans_of_file is None:
@@ -50,19 +52,20 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     ]
     plans: Resets = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
     unknown_lines = unknown.error_lines(failed)
-    for line in _skipped_records(admin, without_record, plans):
+    for line in () if has_own_view else _skipped_records(admin, without_record, plans):
         print_safely(line, err=True)
-    preview = render.reset_preview(plans).splitlines()
+    preview = render.reset_preview(plans, as_table=has_own_view)
     failures: tuple[str, ...] = ()
     if request.execute and any(plans.values()):
         change = plan_commit(admin, plans, committed, ids, is_relative=request.scenario.is_relative)
         prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
         plans, failures = commit_resets(change, plans, prompt)
-    elif any(plans.values()) and confirmation.is_interactive():
-        confirmation.show_plan(preview)
+    elif any(plans.values()):
+        results.show_dry_run(request, preview)
     if not request.execute:
         for name in states:
-            print_safely(f"Group '{name}' has members. They have to be stopped before --execute.", err=True)
+            before = "a reset" if has_own_view else "--execute"
+            print_safely(f"Group '{name}' has members. They have to be stopped before {before}.", err=True)
     several = request.all_groups or len(names) > 1
     # Kafka prints the heading also if all groups were refused, and scripts may rely on it.
     refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())
@@ -78,7 +81,8 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         "failed": unknown.errors_data(failed),
     }
     has_errors = any("Error:" in note for note in notes)
-    return Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
+    report = Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
+    return results.reset_report(report, request, preview, notes, {name: len(rows) for name, rows in plans.items()})
 
 
 def _skipped_records(admin: Admin, without_record: Sequence[TopicPartition], plans: Resets) -> tuple[str, ...]:
@@ -102,8 +106,7 @@ def _inactive_groups(
                 failed[name] = answer
                 continue
             inactive.append(name)
-            if len(names) == 1 and (advice := lookup.suggest_group(admin, name)):
-                print_safely(f"There is no group {name} yet. {advice}", err=True)
+            results.warn_of_new_group(name, "group", lookup.suggest_group(admin, name) if len(names) == 1 else None)
         elif answer.state == EMPTY:
             inactive.append(name)
         else:

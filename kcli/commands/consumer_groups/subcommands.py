@@ -105,7 +105,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     unknown_lines = unknown.error_lines(failed)
     failures: tuple[str, ...] = ()
     if resets and not dry_run:
-        preview = render.reset_preview(plans).splitlines()
+        preview = render.reset_preview(plans)
         prompt = Prompt([*unknown_lines, *preview], f"Commit these offsets for {target}?", yes)
         change = plan_commit(admin, plans, {target: {**committed[target], **offsets}}, ids, is_relative=False)
         plans, failures = commit_resets(change._replace(action="copy"), plans, prompt)

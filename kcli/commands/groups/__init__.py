@@ -19,6 +19,7 @@ from kcli.report import Report
 EXAMPLES = """
     kcli groups list
     kcli groups describe billing
+    kcli groups reset billing --to -1h
     kcli groups --list --consumer
     kcli groups --list --group-type classic --protocol consumer
     kcli groups --list --output json
@@ -36,7 +37,7 @@ def check_options(given: Given) -> None:
 
 @click.command(
     cls=options.ToolWithSubcommands,
-    subcommands=LazySubcommands({"describe": "kcli.commands.groups.describe"}),
+    subcommands=LazySubcommands({name: f"kcli.commands.groups.{name}" for name in ("describe", "reset", "delete")}),
     check=check_options,
     envelope="Error while executing groups command : ",
     examples=EXAMPLES,
@@ -55,7 +56,7 @@ def check_options(given: Given) -> None:
 def command(
     admin: Admin, group_type: str | None, protocol: str | None, consumer: bool, share: bool, streams: bool
 ) -> Report:
-    """List the groups of a cluster."""
+    """List, describe, reset, delete groups of any type."""
     if group_type is not None and group_type.capitalize() not in plan.TYPES:
         raise Setup("--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}.")
     missing: dict[FailedItem, Refused] = {}

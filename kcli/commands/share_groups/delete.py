@@ -8,7 +8,7 @@ from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import render
 from kcli.commands.share_groups.resources import ShareGroupDeletion, StartOffsetDeletion, read_starts
 from kcli.errors import Refused
-from kcli.groups import lookup
+from kcli.groups import lookup, results
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 from kcli.topics.render.offsets import java_exception
@@ -30,12 +30,14 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}
     deleted = [name for name in empty if name not in failed]
+    reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
     data = {
         "action": "delete",
         "deleted": deleted,
-        "failed": [{"group": name, "message": reason.partition(": ")[2]} for name, reason in failed.items()],
+        "failed": [{"group": name, "message": reason} for name, reason in reasons_by_group.items()],
     }
-    return Report(render.deleted(deleted, failed), data, unknown.error_lines(missing), failed=bool(failed))
+    report = Report(render.deleted(deleted, failed), data, unknown.error_lines(missing), failed=bool(failed))
+    return results.deletion_report(report, deleted, reasons_by_group)
 
 
 def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
@@ -47,8 +49,8 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
     group_error = None
     answers: dict[str, Refused | None] = {}
     try:
-        results = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics))
-        answers = {topic_name: results[topic_name] for topic_name in topics}
+        errors = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics))
+        answers = {topic_name: errors[topic_name] for topic_name in topics}
     except Refused as refused:
         if refused.code == ErrorCode.UNSUPPORTED_VERSION:
             raise

@@ -8,6 +8,8 @@ from kcli.client.model.groups import DEAD, Group, ShareStart
 from kcli.errors import Refused, exception_class, few_of
 from kcli.groups.render import consumer_groups
 from kcli.groups.render.consumer_groups import GROUP_ERRORS, MISSING, NARROW, WIDEST, assignment
+from kcli.groups.render.resets import PreviewRow, preview_lines
+from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
 
 Starts = Mapping[TopicPartition, ShareStart | None]
@@ -135,24 +137,23 @@ def plan_data(group: str, offsets: Mapping[TopicPartition, int], current: Starts
     ]
 
 
-def outlook(group: str, offsets: Mapping[TopicPartition, int], current: Starts) -> list[str]:
+def outlook(group: str, offsets: Mapping[TopicPartition, int], current: Starts, *, as_table: bool = False) -> list[str]:
     """The records that a group would skip or get again, partition by partition."""
-    lines = []
-    for (topic, partition), offset in sorted(offsets.items()):
-        start = current.get((topic, partition))
-        before = start.offset if start else "none"
-        lines.append(f"{group}  {topic}-{partition}: {before} -> {offset}, {_effect(start, offset)}")
-    return [*lines, f"{len(offsets)} partition(s)."]
+    rows = []
+    for key, offset in sorted(offsets.items()):
+        start = current.get(key)
+        rows.append(PreviewRow(group, key, str(start.offset) if start else "none", offset, _effect(start, offset)))
+    return [*preview_lines(rows, as_table=as_table), f"{count_with_s(len(offsets), 'partition')}."]
 
 
 def _effect(start: ShareStart | None, offset: int) -> str:
     if start is None:
         return "nothing was read"
     if offset < start.offset:
-        return f"delivers {start.offset - offset} record(s) again"
+        return f"delivers {count_with_s(start.offset - offset, 'record')} again"
     skipped = offset - start.offset if start.lag is None else min(start.lag, offset - start.offset)
     # The lag excludes records that were acknowledged after the start offset; brokers do not report which ones.
-    return f"skips up to {skipped} record(s)" if skipped else "as it is"
+    return f"skips up to {count_with_s(skipped, 'record')}" if skipped else "as it is"
 
 
 def change(change: ChangeEntry) -> str:

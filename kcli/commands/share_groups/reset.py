@@ -11,13 +11,12 @@ from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
-from kcli.command_line import confirmation, unknown
+from kcli.command_line import unknown
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.printing import print_safely
 from kcli.commands.share_groups import describe, render
 from kcli.commands.share_groups.resources import StartOffsets
 from kcli.errors import Failure, Refused, Setup, few_of
-from kcli.groups import lookup, reset_scope
+from kcli.groups import lookup, reset_scope, results
 from kcli.groups.changes import GroupPartition, by_group, flattened
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
@@ -49,7 +48,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     if plans_of_file is not None and name not in plans_of_file:
         notes += resets.no_plan_error(name)
     unknown_lines = unknown.error_lines(failed)
-    preview = render.outlook(name, new_offsets, current)
+    preview = render.outlook(name, new_offsets, current, as_table=results.has_own_view(request))
     answers: Mapping[TopicPartition, Refused | None] = {}
     if request.execute and new_offsets:
         former = {(name, key): start.offset if (start := current.get(key)) else None for key in new_offsets}
@@ -62,8 +61,8 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         ]
         if all(answers.values()):
             raise_first_error(answers)
-    elif confirmation.is_interactive():
-        confirmation.show_plan(preview)
+    else:
+        results.show_dry_run(request, preview)
     changed = {key: offset for key, offset in sorted(new_offsets.items()) if answers.get(key) is None}
     plans = {name: plan.offset_resets(changed, committed)} if changed else {}
     data = {
@@ -74,7 +73,8 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     }
     text = offset_files.format_csv(plans, with_group=False) if request.export else resets.table(plans)
     failures = (*unknown_lines, *resets.failures({name: answers}))
-    return Report(notes + text, data, failures, failed="Error:" in notes)
+    report = Report(notes + text, data, failures, failed="Error:" in notes)
+    return results.reset_report(report, request, preview, [notes], {name: len(changed)})
 
 
 def committed_starts(starts: describe.Starts) -> dict[TopicPartition, CommittedOffset]:
@@ -96,8 +96,7 @@ def require_inactive(admin: Admin, name: str) -> bool:
     if isinstance(answer, Refused):
         if answer.code != ErrorCode.GROUP_ID_NOT_FOUND:
             raise answer
-        if advice := lookup.suggest_group(admin, name):
-            print_safely(f"There is no share group {name} yet. {advice}", err=True)
+        results.warn_of_new_group(name, "share group", lookup.suggest_group(admin, name))
         return False
     if answer.state not in (EMPTY, DEAD):
         raise Setup(f"Share group '{name}' is not empty.", "Stop its consumers first.")

@@ -9,7 +9,7 @@ from kcli.command_line import dry_runs, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import describe, plan, render
 from kcli.errors import Refused
-from kcli.groups import delete_committed, lookup
+from kcli.groups import delete_committed, lookup, results
 from kcli.groups.changes import GroupDeletion
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
@@ -40,18 +40,19 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
     deleted = [name for name in empty if name not in failed]
     refused_topics = {name: delete_topics(admin, internal[name], existing) for name in deleted if name in internal}
     text = notes + render.deleted(deleted, failed, refused_topics)
+    reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
     data = {
         "action": "delete",
         "deleted": deleted,
-        "failed": [{"group": name, "message": reason.partition(": ")[2]} for name, reason in failed.items()],
+        "failed": [{"group": name, "message": reason} for name, reason in reasons_by_group.items()],
         "deletedTopics": [
             topic for name, refusals in refused_topics.items() for topic in internal[name] if topic not in refusals
         ],
         "failedTopics": failed_topics(refused_topics),
     }
-    return Report(
-        text, data, unknown.error_lines(missing), failed=bool(failed or any(refused_topics.values()) or notes)
-    )
+    has_failed = bool(failed or any(refused_topics.values()) or notes)
+    report = Report(text, data, unknown.error_lines(missing), failed=has_failed)
+    return report if all_internal else results.deletion_report(report, deleted, reasons_by_group)
 
 
 def failed_topics(refusals: Mapping[str, Mapping[str, Refused]]) -> list[dict[str, object]]:

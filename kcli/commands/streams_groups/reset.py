@@ -18,7 +18,7 @@ from kcli.commands.streams_groups import plan as streams_plan
 from kcli.commands.streams_groups import render as streams_groups
 from kcli.commands.streams_groups.delete import failed_topics
 from kcli.errors import Failure, Refused
-from kcli.groups import lookup, reset_scope
+from kcli.groups import lookup, reset_scope, results
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import offset_files
@@ -66,7 +66,7 @@ def reset_offsets(
         name: plan.offset_resets(new_offsets[name], committed[name]) if name in new_offsets else () for name in names
     }
     unknown_lines, failures = unknown.error_lines(failed), tuple[str, ...]()
-    preview = render.reset_preview(plans).splitlines()
+    preview = render.reset_preview(plans, as_table=results.has_own_view(request))
     preview += [f"deletes the topic {topic}" for topics in internal.values() for topic in topics]
     refused_topics: dict[str, dict[str, Refused]] = {}
     if request.execute and (any(plans.values()) or internal):
@@ -79,8 +79,8 @@ def reset_offsets(
         if not failures:
             refused_topics = {name: delete_topics(admin, topics, existing) for name, topics in internal.items()}
         notes += [_refused_topics(name, refusals) for name, refusals in refused_topics.items() if refusals]
-    elif any(plans.values()) and confirmation.is_interactive():
-        confirmation.show_plan(preview)
+    elif any(plans.values()):
+        results.show_dry_run(request, preview)
     several = request.all_groups or len(names) > 1
     text = offset_files.format_csv(plans, with_group=several) if request.export else streams_groups.plan(plans)
     data = {
@@ -94,7 +94,10 @@ def reset_offsets(
         "failed": unknown.errors_data(failed),
     }
     has_errors = any("Error:" in note for note in notes)
-    return Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
+    report = Report("".join(notes) + text, data, (*unknown_lines, *failures), has_errors)
+    if internal:
+        return report
+    return results.reset_report(report, request, preview, notes, {name: len(rows) for name, rows in plans.items()})
 
 
 def _describe_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, StreamsGroup]:

@@ -275,10 +275,11 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
 def create(admin: Admin, request: TopicsRequest) -> Report:
     topic, partitions, replication_factor = request.topic, request.partitions, request.replication_factor
     assignment = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
-    configs = _check_configs(plan.parse_configs(request.config))
+    pairs = plan.split_config_lists(request.config) if options.is_short_form() else request.config
+    configs = _check_configs(plan.parse_configs(pairs))
     if not topic:
         raise Failure("The given topic name '' cannot be represented in a request.")
-    if "." in topic or "_" in topic:
+    if ("." in topic or "_" in topic) and not options.is_short_form_on_terminal():
         options.print_notice(COLLISION)
     if replication_factor is not None and not 1 <= replication_factor <= plan.MAX_REPLICATION_FACTOR:
         raise Failure(f"The replication factor must be between 1 and {plan.MAX_REPLICATION_FACTOR} inclusive")
@@ -294,7 +295,8 @@ def create(admin: Admin, request: TopicsRequest) -> Report:
         created = change.create(admin, new_topic)
     if isinstance(created, Refused):
         if request.if_not_exists and created.code == ErrorCode.TOPIC_ALREADY_EXISTS:
-            return Report("", {"created": [], "dryRun": request.dry_run})
+            text = f"Topic {topic} exists already.\n" if options.shows_terminal_view() else ""
+            return Report(text, {"created": [], "dryRun": request.dry_run})
         raise created
     return Report(
         render.created(created, configs, dry_run=request.dry_run),
@@ -317,10 +319,8 @@ def alter(admin: Admin, request: TopicsRequest) -> Report:
     chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
     _raise_first_refusal(change.grow(admin, chosen, partitions, assignments))
     grown = [(topic.name, len(topic.partitions), partitions) for topic in topics]
-    return Report(
-        render.grown_topics(grown) if request.dry_run else "",
-        {"altered": render.grown_data(grown), "dryRun": request.dry_run},
-    )
+    text = render.grown_topics(grown, dry_run=request.dry_run) if _reports_change(request) else ""
+    return Report(text, {"altered": render.grown_data(grown), "dryRun": request.dry_run})
 
 
 def delete(admin: Admin, request: TopicsRequest) -> Report:
@@ -330,7 +330,13 @@ def delete(admin: Admin, request: TopicsRequest) -> Report:
     names = [deleted.name for deleted in topics]
     chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
     _raise_first_refusal(change.delete(admin, chosen))
-    return Report(render.deleted(topics) if request.dry_run else "", {"deleted": names, "dryRun": request.dry_run})
+    text = render.deleted(topics, dry_run=request.dry_run) if _reports_change(request) else ""
+    return Report(text, {"deleted": names, "dryRun": request.dry_run})
+
+
+def _reports_change(request: TopicsRequest) -> bool:
+    """Kafka's tool prints nothing after --alter and --delete."""
+    return request.dry_run or options.shows_terminal_view()
 
 
 def _topics_to_change(admin: Admin, request: TopicsRequest) -> tuple[tuple[Topic, ...], bool]:

@@ -43,10 +43,10 @@ class ScenarioOptions(NamedTuple):
         return self._replace(to_datetime=None, to_latest=True) if is_latest else self
 
 
-def parse_datetime(text: str, now_ms: int) -> TypedTimestamp:
-    """Parse the value of --to-datetime. Raises Failure with Kafka's message."""
+def parse_datetime(text: str, now_ms: int, *, informal: bool = False) -> TypedTimestamp:
+    """Parse the value of --to-datetime; if `informal`, also 07:00 or yesterday. Raises Failure with Kafka's message."""
     timestamp = timestamps.parse_timestamp(text, now_ms)
-    if timestamp:
+    if timestamp and (informal or not timestamp.is_informal):
         return timestamp
     time = text.partition("T")[2]
     if time:

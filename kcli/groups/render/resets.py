@@ -1,16 +1,29 @@
 """The output of kafka-consumer-groups.sh --reset-offsets, and kcli's previews and journal of offset changes."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from kcli.changes.journal import ChangeEntry, Document
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.command_line import unknown
 from kcli.errors import Refused, few_of
+from kcli.text.tables import table_lines
+from kcli.text.units import count_with_s
 
 MIN_WIDTH = 15
 Plans = Mapping[str, Sequence[OffsetReset]]
 Offsets = Mapping[str, Mapping[TopicPartition, CommittedOffset | None]]  # by group; None: no committed offset
+
+
+class PreviewRow(NamedTuple):
+    """What a reset does in one partition. The old offset may be "none"."""
+
+    group: str
+    partition: TopicPartition
+    old_offset: str
+    new_offset: int
+    effect: str
 
 
 def table(plans: Plans) -> str:
@@ -37,6 +50,11 @@ def active_group_error(group: str, state: str) -> str:
     )
 
 
+def has_members_error(group: str, state: str) -> str:
+    """The same in kcli's words."""
+    return f"Error: Group {group} is {state}, and has members. Stop them, or preview with --dry-run.\n"
+
+
 def no_plan_error(group: str) -> str:
     """Kafka's message for a group that is not in the file of --from-file."""
     return f"\nError: No reset plan for group {group} found.\n"
@@ -59,19 +77,27 @@ def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) ->
     )
 
 
-def reset_preview(plans: Plans) -> str:
+def reset_preview(plans: Plans, *, as_table: bool = False) -> list[str]:
     """What groups would skip or read again: a line for each partition, and the total."""
-    lines = [
-        f"{group}  {reset.topic}-{reset.partition}: {_offset(reset.current)} -> {reset.new_offset}, {_effect(reset)}"
-        for group, resets in plans.items()
-        for reset in resets
+    all_resets = [(group, reset) for group, resets in plans.items() for reset in resets]
+    rows = [
+        PreviewRow(group, (reset.topic, reset.partition), _offset(reset.current), reset.new_offset, _effect(reset))
+        for group, reset in all_resets
     ]
-    all_resets = [reset for resets in plans.values() for reset in resets]
-    lines.append(
-        f"{len(all_resets)} partition(s): {sum(reset.skipped for reset in all_resets)} record(s) would be skipped, "
-        f"{sum(reset.repeated for reset in all_resets)} read again."
-    )
-    return "\n".join(lines)
+    skipped = count_with_s(sum(reset.skipped for _, reset in all_resets), "record")
+    repeated = sum(reset.repeated for _, reset in all_resets)
+    total = f"{count_with_s(len(rows), 'partition')}: {skipped} would be skipped, {repeated} read again."
+    return [*preview_lines(rows, as_table=as_table), total]
+
+
+def preview_lines(rows: Sequence[PreviewRow], *, as_table: bool) -> list[str]:
+    """A table has the column GROUP only if there are several."""
+    if not as_table:
+        return [f"{group}  {key[0]}-{key[1]}: {old} -> {new}, {effect}" for group, key, old, new, effect in rows]
+    first = 0 if len({row.group for row in rows}) > 1 else 1
+    headings = ("GROUP", "TOPIC", "PARTITION", "OFFSET", "NEW-OFFSET", "EFFECT")[first:]
+    cells = [(group, key[0], str(key[1]), old, str(new), effect)[first:] for group, key, old, new, effect in rows]
+    return table_lines(headings, cells, right=range(2 - first, 5 - first))
 
 
 def _offset(committed: CommittedOffset | None) -> str:
@@ -82,8 +108,8 @@ def _effect(reset: OffsetReset) -> str:
     if reset.current is None:
         return "had no committed offset"
     if reset.skipped:
-        return f"skips {reset.skipped} record(s)"
-    return f"repeats {reset.repeated} record(s)" if reset.repeated else "unchanged"
+        return f"skips {count_with_s(reset.skipped, 'record')}"
+    return f"repeats {count_with_s(reset.repeated, 'record')}" if reset.repeated else "unchanged"
 
 
 def undo_preview(current: Offsets, restored: Offsets) -> list[str]:
@@ -107,7 +133,8 @@ def planned_offsets(current: Offsets, restored: Offsets) -> list[str]:
 
 def journal_entry(change: ChangeEntry) -> str:
     groups = ", ".join(parse_offset_rows(change.former))
-    head = f"{change.id}  {change.what} of {groups} ({len(change.former)} partition(s)), cluster {change.cluster_id}"
+    partitions = count_with_s(len(change.former), "partition")
+    head = f"{change.id}  {change.what} of {groups} ({partitions}), cluster {change.cluster_id}"
     return f"{head}: {_recorded_offsets(change)}"
 
 

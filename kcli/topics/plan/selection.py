@@ -136,6 +136,12 @@ def parse_assignment(text: str) -> tuple[tuple[int, ...], ...]:
     return tuple(assignment)
 
 
+def split_config_lists(texts: Iterable[str]) -> list[str]:
+    """The pairs in lists as --add-config takes them: `a=1,b=[x,y]`. A comma without a next name is part of a value."""
+    pairs = (pair for text in texts for pair in re.split(r",(?=\s*[\w.]+\s*=)", text))
+    return [re.sub(r"=\s*\[(.+)\]\s*$", r"=\1", pair) for pair in pairs]
+
+
 def parse_configs(texts: Sequence[str]) -> dict[str, str]:
     """Parse `name=value` texts; the last one for a name counts. Raises Failure with Kafka's message."""
     configs = {}

@@ -6,6 +6,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition, RecordDeletion
 from kcli.errors import Refused, exception_class
 from kcli.text.java import partition_order
+from kcli.text.units import count_with_s
 
 LowWatermarks = Mapping[TopicPartition, int | Refused]
 
@@ -58,7 +59,7 @@ def deletion_preview(deletions: Sequence[RecordDeletion], failed: Mapping[TopicP
     """What delete-records would do: a line for each partition, and the total."""
     lines = [
         f"partition: {partition[0]}-{partition[1]}\tlow_watermark: {start} -> {until}\t"
-        f"would delete {until - start} record(s) and keep {end - until}"
+        f"would delete {count_with_s(until - start, 'record')} and keep {end - until}"
         for partition, start, until, end in deletions
     ]
     lines += [
@@ -66,7 +67,7 @@ def deletion_preview(deletions: Sequence[RecordDeletion], failed: Mapping[TopicP
         for partition in sorted(failed)
     ]
     total = sum(deletion.until - deletion.start for deletion in deletions)
-    return [*lines, f"{total} record(s) of {len(deletions)} partition(s) would be deleted"]
+    return [*lines, f"{count_with_s(total, 'record')} of {count_with_s(len(deletions), 'partition')} would be deleted"]
 
 
 def deleted_data(

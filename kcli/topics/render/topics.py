@@ -132,10 +132,11 @@ def created_data(topic: CreatedTopic) -> dict[str, object]:
     }
 
 
-def grown_topics(topics: Iterable[tuple[str, int, int]]) -> str:
-    """The output of alter in a dry run. Each topic has its name, and its number of partitions before and after."""
+def grown_topics(topics: Iterable[tuple[str, int, int]], *, dry_run: bool) -> str:
+    """The result of alter. Each topic has its name, and its number of partitions before and after."""
+    verb = "Would grow" if dry_run else "Grew"
     return "".join(
-        f"Would grow topic {name} from {before} to {count_of(after, 'partition')}.\n" for name, before, after in topics
+        f"{verb} topic {name} from {before} to {count_of(after, 'partition')}.\n" for name, before, after in topics
     )
 
 
@@ -144,10 +145,10 @@ def grown_data(topics: Iterable[tuple[str, int, int]]) -> list[dict[str, object]
     return [{"topic": name, "from": before, "to": after} for name, before, after in topics]
 
 
-def deleted(topics: Iterable[Topic]) -> str:
-    """The output of delete in a dry run."""
+def deleted(topics: Iterable[Topic], *, dry_run: bool) -> str:
+    verb = "Would delete" if dry_run else "Deleted"
     return "".join(
-        f"Would delete topic {topic.name} with {count_of(len(topic.partitions), 'partition')}.\n" for topic in topics
+        f"{verb} topic {topic.name} with {count_of(len(topic.partitions), 'partition')}.\n" for topic in topics
     )
 
 

@@ -229,7 +229,8 @@ def test_the_refusal_comes_before_the_plan_and_the_question(kcli):
     reset = "consumer-groups --reset-offsets --group asked --topic asked --to-latest"
     for line in ("topics --delete --topic 'ask.*'", "topics undo", "acls --remove --topic asked", f"{reset} --execute"):
         result = kcli(line, typed="y\n")
-        assert (result.code, result.out, result.err.removeprefix("There is no group asked yet. ")) == (1, "", READ_ONLY)
+        err = result.err.removeprefix("There is no group asked yet. A reset with --topic creates it.\n")
+        assert (result.code, result.out, err) == (1, "", READ_ONLY)
     assert kcli(f"{reset} --dry-run", typed="").code == 0
     Path("plan.json").write_text(FILES["plan.json"].replace("orders", "asked"))
     assert kcli("reassign --verify --reassignment-json-file plan.json --preserve-throttles").code == 0

@@ -102,6 +102,20 @@ def test_a_long_plan_is_cut_and_summed_up(world: World, tmp_path: Path, monkeypa
     assert lines[-2:] == ["and 962 more", "1000 partition(s): 0 record(s) would be skipped, 0 read again."]
 
 
+def test_a_terminal_shows_each_partition_of_a_reset_once(world: World, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("sys.stdin", TerminalText("y\n"))
+    out, err, _ = run(["consumer-groups", *RESET.split(), "--dry-run"], world, tmp_path, columns=80)
+    assert (out.count("app "), err) == (2, "2 partitions: 0 records would be skipped, 2 read again.\n")
+    out, err, _ = run(["groups", "reset", "app", "--to", "latest"], world, tmp_path, columns=80)
+    assert err.splitlines()[:3] == [
+        "TOPIC  PARTITION  OFFSET  NEW-OFFSET  EFFECT",
+        "t              0       5           9  skips 4 records",
+        "1 partition: 4 records would be skipped, 0 read again.",
+    ]
+    assert err.count("Reset these offsets at ") == 1
+    assert (out.strip(), world.committed["app"]["t", 0].offset) == ("Reset group app in 1 partition.", 9)
+
+
 def test_on_a_terminal_the_undo_command_is_printed(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

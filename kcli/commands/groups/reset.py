@@ -1,0 +1,79 @@
+"""kcli groups reset: give a group of any type new offsets, with one preview and one prompt."""
+
+from contextlib import suppress
+
+import click
+
+from kcli.client.connection import Connection
+from kcli.command_line import options
+from kcli.command_line.options import LONG, Given
+from kcli.commands.groups import tools
+from kcli.errors import Usage
+from kcli.groups import options as shared
+from kcli.records.plan.console import EARLIEST, LATEST, POSITION_WORDS
+from kcli.report import Report
+from kcli.text.parse_timestamps import parse_timestamp
+from kcli.text.quantities import parse_duration_ms
+
+EXAMPLES = """
+    kcli groups reset billing --to -1h
+    kcli groups reset billing --to earliest -t orders --dry-run
+    kcli groups reset billing --to latest --yes
+    kcli groups reset billing -t orders:4 --to-offset 1200
+    kcli undo
+"""
+TARGETS = ("to", "to-offset", "shift-by")
+CHOICES = "earliest, latest, or a time such as -1h, 07:00 or 2026-01-31T12:00"
+
+
+def check_options(given: Given) -> None:
+    if not given.has("group"):
+        raise Usage("Specify the group", "For example: kcli groups reset billing --to -1h")
+    if sum(map(given.has, TARGETS)) != 1:
+        raise Usage("Specify one of --to, --to-offset and --shift-by", f"--to takes {CHOICES}.")
+
+
+@click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
+@click.option("--group", metavar="GROUP", shell_complete=options.group_names, help="The group.")
+@click.option("--to", metavar="TIME", help=f"Where the group continues: {CHOICES}.")
+@click.option("--to-offset", type=LONG, metavar="N", help="Continue at this offset in each partition.")
+@click.option("--shift-by", type=LONG, metavar="N", help="Move the offsets forward, or back if N is negative.")
+@shared.topics("topic", "Only this topic, or some of its partitions; repeatable. Default: all topics of the group.")
+@options.dry_run
+@options.yes
+@options.connection(opened=False)
+@options.output
+def reset(
+    connection: Connection,
+    group: str,
+    to: str | None,
+    to_offset: int | None,
+    shift_by: int | None,
+    topic: tuple[str, ...],
+    dry_run: bool,
+    yes: bool,
+) -> Report:
+    """Give a group without members new offsets. On a terminal, this shows what it skips or repeats, and asks."""
+    if to is not None:
+        target = _target(to)
+    else:
+        target = f"--shift-by={shift_by}" if to_offset is None else f"--to-offset={to_offset}"
+    tool = tools.tool_for(connection, [group])
+    prefix = "input-" if tool == tools.STREAMS_TOOL else ""
+    scope = [f"--{prefix}topic={name}" for name in topic] or [f"--all-{prefix}topics"]
+    flags = ["--dry-run" if dry_run else "--execute", *(["--yes"] if yes else [])]
+    return tools.run_tool(tool, ["reset-offsets", f"--group={group}", *scope, target, *flags])
+
+
+def _target(text: str) -> str:
+    """The option of Kafka's tools for the value of --to. Raises Usage."""
+    word = POSITION_WORDS.get(text.lower(), text.lower())
+    if word in (EARLIEST, LATEST):
+        return f"--to-{word}"
+    # As for --since, a duration is the time so long ago.
+    with suppress(ValueError):
+        parse_duration_ms(text)
+        text = f"-{text}"
+    if parse_timestamp(text, options.now_ms()) is None:
+        raise Usage(f"{text} is not a time", f"--to takes {CHOICES}.")
+    return f"--to-datetime={text}"

@@ -1,0 +1,41 @@
+"""Kafka has a tool for each type of group. `kcli groups reset` and `delete` run the one for the type of their group."""
+
+from collections.abc import Sequence
+
+import click
+
+from kcli.client.connection import Connection
+from kcli.client.model.groups import SHARE_TYPE, STREAMS_TYPE
+from kcli.command_line import options
+from kcli.errors import Failure, Refused
+from kcli.groups import lookup, overview
+from kcli.report import Report
+from kcli_protocol.errors import ErrorCode
+
+CONSUMER_TOOL, SHARE_TOOL, STREAMS_TOOL = "consumer-groups", "share-groups", "streams-groups"
+TOOLS = {SHARE_TYPE: SHARE_TOOL, STREAMS_TYPE: STREAMS_TOOL}
+
+
+def tool_for(connection: Connection, groups: Sequence[str]) -> str:
+    """The name of the tool. Raises Failure: a group does not exist, or the groups need different tools."""
+    with options.open_admin(connection) as admin:
+        types = overview.types_of_groups(admin.list_groups({}), groups)
+        # A group may be missing from the list because its coordinator is down, or for lack of permissions.
+        unlisted = [name for name, group_type in types.items() if not group_type]
+        for name, answer in (admin.describe_groups(unlisted) if unlisted else {}).items():
+            if isinstance(answer, Refused) and answer.code == ErrorCode.GROUP_ID_NOT_FOUND:
+                raise lookup.missing_group(admin, name)
+    tools = {TOOLS.get(group_type, CONSUMER_TOOL) for group_type in types.values()}
+    if len(tools) > 1:
+        listed = ", ".join(f"{name} ({group_type})" for name, group_type in types.items())
+        raise Failure(f"These groups have different types: {listed}", "Use one command for each type.")
+    return tools.pop()
+
+
+def run_tool(tool: str, words: Sequence[str]) -> Report:
+    """Run a tool on the cluster of this call, and return its report."""
+    root = click.get_current_context().find_root()
+    assert isinstance(root.command, click.Group)
+    command = root.command.get_command(root, tool)
+    assert command is not None
+    return options.run_for_report(command, tool, words)

@@ -1,0 +1,61 @@
+"""What the tools for groups print after a reset or a deletion, if a short form was typed at a terminal."""
+
+import sys
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from kcli.command_line import confirmation, options
+from kcli.command_line.printing import fit_notice, print_safely
+from kcli.groups.options import GroupsRequest
+from kcli.report import Report
+from kcli.text.units import count_of
+
+KAFKAS_ERROR = "Error: "
+
+
+def has_own_view(request: GroupsRequest) -> bool:
+    """Whether kcli's one table takes the place of Kafka's. The CSV of --export stays as it is."""
+    return options.shows_terminal_view() and not request.export
+
+
+def warn_of_new_group(name: str, kind: str, suggestion: str | None) -> None:
+    """A reset creates a group that does not exist. Scripts hear of that only if its name seems mistyped."""
+    if suggestion or options.shows_terminal_view() or confirmation.is_interactive():
+        advice = suggestion or "A reset with --topic creates it."
+        print_safely(fit_notice(f"There is no {kind} {name} yet. {advice}"), err=True)
+
+
+def show_dry_run(request: GroupsRequest, preview: Sequence[str]) -> None:
+    """Show the preview beside Kafka's output; only its sum if Kafka's table lists the partitions on the same screen."""
+    if confirmation.is_interactive() and not has_own_view(request):
+        confirmation.show_plan(preview[-1:] if sys.stdout.isatty() and not request.export else preview)
+
+
+def reset_report(
+    report: Report, request: GroupsRequest, preview: Sequence[str], notes: Iterable[str], counts: Mapping[str, int]
+) -> Report:
+    """The report of a reset, with the preview once, and a sentence for each group that was changed.
+
+    notes   Kafka's messages; its errors are kept
+    counts  for each group, the number of partitions that get or have got new offsets
+    """
+    if not has_own_view(request):
+        return report
+    errors = [line.removeprefix(KAFKAS_ERROR) for note in notes for line in note.splitlines() if KAFKAS_ERROR in line]
+    failures = (*errors, *report.failures)
+    if not any(counts.values()):
+        return report._replace(text="", failures=failures or ("There are no offsets to reset: specify --topic.",))
+    was_shown = request.execute and confirmation.is_interactive()
+    lines = [] if was_shown else [*preview]
+    if request.execute:
+        lines += [f"Reset group {name} in {count_of(count, 'partition')}." for name, count in counts.items() if count]
+    advice = None if request.execute or request.dry_run else "To reset these offsets, add --execute."
+    return report._replace(text="".join(f"{line}\n" for line in lines), failures=failures, advice=advice)
+
+
+def deletion_report(report: Report, deleted: Collection[str], reasons: Mapping[str, str]) -> Report:
+    """The report of a deletion, with a sentence for each group. `reasons` says why the others were not deleted."""
+    if not options.shows_terminal_view():
+        return report
+    failures = [f"Group {name} was not deleted. {reason}" for name, reason in reasons.items()]
+    text = "".join(f"Deleted group {name}.\n" for name in deleted)
+    return report._replace(text=text, failures=(*failures, *report.failures))
