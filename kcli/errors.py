@@ -74,6 +74,10 @@ class NotAuthenticated(Setup):
         self.reason = reason
 
 
+class LoginUnavailable(Setup):
+    """The server that issues tokens has a problem that may pass. A command that runs for long tries again."""
+
+
 class Unreachable(Failure):
     """No broker answers, or not in time, or what answers is not a broker."""
 

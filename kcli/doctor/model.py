@@ -8,10 +8,11 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Union
 
 from kcli.client.model import Broker, Cluster, Partition, Quorum, Setting, TopicDescription, TopicPartition
-from kcli.client.model.moves import LogDirectory
+from kcli.client.model.moves import LogDirectory, RecordedReassignment
 from kcli.client.model.quotas import Entity
 from kcli.client.model.transactions import BlockingTransaction, HangingTransaction
 from kcli.groups.plan.stuck import StuckPartition
+from kcli.reassignments.plan.controller_rules import Release
 
 CRITICAL, WARNING, NOTE = "critical", "warning", "note"
 SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
@@ -192,6 +193,7 @@ class Snapshot(NamedTuple):
     has_no_controller      whether the brokers find no active controller
     broker_clocks          the newest timestamps in __consumer_offsets, by the clocks of the leaders there
     reassignments_known    whether `topics` include the reassignments of their partitions
+    release                the rules by which the controller ends them, if there are any
     topic_settings         the effective settings of each topic
     broker_settings        the settings of each broker, by name
     rates                  the bytes per second that are written to each partition, if they could be measured
@@ -201,6 +203,7 @@ class Snapshot(NamedTuple):
     dead_letters           the groups that name a topic for their dead letters
     share_version          the level of the feature share.version, if there are such groups
     faults                 the active fault rules, if this is a local cluster
+    throttle_owners        the entries of this machine's journal of reassignments that have not restored their throttles
     not_offered            the parts of the snapshot that this cluster does not offer, as managed services do not
     start_commands         for each node of a local cluster that has no process, the command that starts it
     unknown                the parts of the snapshot that could not be read, with the reasons
@@ -223,6 +226,7 @@ class Snapshot(NamedTuple):
     broker_clocks: tuple[ClockReading, ...] = ()
     topics: tuple[TopicDescription, ...] | None = None
     reassignments_known: bool = True
+    release: Release = Release.UNKNOWN
     topic_settings: Mapping[str, Mapping[str, str | None]] = {}
     broker_settings: Mapping[int, Mapping[str, Setting]] = {}
     directories: Mapping[int, tuple[LogDirectory, ...]] = {}
@@ -237,6 +241,7 @@ class Snapshot(NamedTuple):
     machine: LocalMachine | None = None
     faults: tuple[ActiveFault, ...] = ()
     start_commands: Mapping[int, tuple[str, ...]] = {}
+    throttle_owners: tuple[RecordedReassignment, ...] = ()
     not_offered: tuple[str, ...] = ()
     unknown: Mapping[str, Sequence[str]] = {}
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS

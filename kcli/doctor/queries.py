@@ -22,7 +22,10 @@ from kcli.doctor.plan.settings import BROKER_SETTINGS, TOPIC_SETTINGS
 from kcli.doctor.plan.unused_topics import UNUSED_MS
 from kcli.doctor.topic_use import topic_use
 from kcli.errors import Failure, Refused
+from kcli.reassignments import journal
+from kcli.reassignments.layout import query_release
 from kcli.reassignments.plan import throttles
+from kcli.reassignments.plan.controller_rules import Release
 from kcli.reassignments.rates import write_rates
 from kcli.topics.plan import transactions
 from kcli.topics.plan.selection import MIN_ISR, combine_descriptions
@@ -56,13 +59,16 @@ def topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     answers = admin.describe_configs(resources, names) if topics else {}
     settings = _successful({resource.name: answer for resource, answer in answers.items()}, failed)
     moves: Sequence[Reassignment] | None = None
+    release = Release.UNKNOWN
     try:
         moves = admin.list_partition_reassignments()
+        release = query_release(admin) if moves else release
     except Failure as failure:  # this needs more rights than describing topics, and a controller
         failed[REASSIGNMENTS] = _as_refused(failure)
     return lambda snapshot: snapshot._replace(
         topics=combine_descriptions(topics, lambda name: settings.get(name, ()), moves or ()),
         reassignments_known=moves is not None,
+        release=release,
         topic_settings={name: {setting.name: setting.value for setting in rows} for name, rows in settings.items()},
     )
 
@@ -109,9 +115,10 @@ def settings(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     )
     answers = admin.describe_configs([ConfigResource("broker", str(broker)) for broker in snapshot.reachable], names)
     settings = _successful({int(resource.name): answer for resource, answer in answers.items()}, failed)
+    owners = tuple(entry for entry in journal.recent_entries(admin.cluster_id()) if entry.claims)
     failed |= _unanswered(snapshot)
     by_name = {broker: {setting.name: setting for setting in rows} for broker, rows in settings.items()}
-    return lambda snapshot: snapshot._replace(broker_settings=by_name)
+    return lambda snapshot: snapshot._replace(throttle_owners=owners, broker_settings=by_name)
 
 
 def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:

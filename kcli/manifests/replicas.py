@@ -8,7 +8,7 @@ from kcli.command_line.progress import print_message
 from kcli.errors import Failure
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
-from kcli.reassignments import batches, throttles
+from kcli.reassignments import batches, journal, throttles
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, Placement
@@ -48,8 +48,9 @@ def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Repo
 
 
 def clear_throttles(admin: Admin, topics: Collection[str]) -> None:
-    """Clear what a killed run has left, if its moves have ended meanwhile."""
+    """Restore the throttles that an earlier run has left for these topics, if its moves have ended meanwhile."""
     if topics and not moves_in_progress(admin):
-        plan = ReassignmentPlan(tuple(TargetReplicas(topic, 0, (), ()) for topic in topics))
-        for line in throttles.clear_throttles_silently(admin, plan, None).remaining:
+        steps = [entry for entry in journal.recent_entries(admin.cluster_id()) if entry.of_manifest]
+        own = [entry for entry in steps if any(target.topic in topics for target in entry.plan)]
+        for line in throttles.release_entries(admin, own).remaining:
             print_message(line)

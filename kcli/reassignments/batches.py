@@ -1,48 +1,39 @@
-"""Carry out a plan, some partitions at a time, and wait for it; a run can be stopped at any time and resumed later.
+"""Carry out a plan: check it, ask the user, write the journal's entry, let the loop (run.py) work, and report."""
 
-The decisions are in plan/next_batch.py; this module queries the cluster and sends the requests. Throttles are removed
-however the run ends, except after SIGKILL: the next command that sees them says so.
-"""
-
-import sys
-import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.model import Cluster, Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, DirectoryMoveStatus, ReassignmentPlan, TargetReplicas
-from kcli.command_line import dry_runs, suggestions
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
+from kcli.command_line import dry_runs, prompts, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import print_message, write_stderr
-from kcli.errors import Failure, Refused, Setup, Unreachable
-from kcli.reassignments import cordons, queries, render, render_batches, throttles
+from kcli.errors import Failure, Setup
+from kcli.reassignments import cordons, journal, queries, render, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
-from kcli.reassignments.journal import JOURNAL, record, record_cordons
-from kcli.reassignments.log_dir_moves import LOG_DIRS_TIMEOUT_MS, cancel_log_dir_moves, move_log_dirs
-from kcli.reassignments.model import ReplicaMove, Replicas
+from kcli.reassignments.journal import AUTO, JOURNAL
+from kcli.reassignments.model import ReplicaMove
+from kcli.reassignments.observer import Observer
 from kcli.reassignments.output import ProgressBar
-from kcli.reassignments.plan import checks, next_batch
+from kcli.reassignments.plan import checks, disk_order, entries, first_look, reconcile, throttle_claims
 from kcli.reassignments.plan.auto_throttle import AutoThrottle
 from kcli.reassignments.plan.copies import Copy, busiest_writes, throttle_warnings
+from kcli.reassignments.plan.copies_in_flight import partition_sizes
 from kcli.reassignments.plan.disk_order import MAX_DISK
-from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState
-from kcli.reassignments.plan.partition_status import log_dir_statuses, replica_sizes
-from kcli.reassignments.plan.throttles import Routes, brokers_on, replication_routes
+from kcli.reassignments.plan.next_batch import Pace
+from kcli.reassignments.plan.reconcile import Goal, RunState
+from kcli.reassignments.plan.throttle_claims import Throttle
 from kcli.reassignments.rates import current_write_rates
-from kcli.reassignments.run_throttle import RunThrottle
+from kcli.reassignments.run import Run, now_ms
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.report import Report
-from kcli_protocol.errors import ErrorCode
-
-UNREACHABLE_S = 60.0  # how long no broker may answer
-CONFLICT_ADVICE = "Wait for it, or cancel it; --force continues in spite of it."
 
 
 class ApplyOptions(NamedTuple):
     """The options of `apply`.
 
-    throttle       bytes per second; negative: do not change the settings
+    throttle       bytes per second; negative: that of the run which is resumed, or none
     watch          show the progress whenever the cluster is queried
     elect          elect the preferred leaders that the plan has changed
     interval_ms    between two queries
@@ -65,449 +56,377 @@ class ApplyOptions(NamedTuple):
         """The share of a log directory that moves may fill."""
         return self.disk_limit or MAX_DISK
 
-    @property
-    def is_throttled(self) -> bool:
-        return self.auto_throttle or self.throttle >= 0
-
 
 class Task(NamedTuple):
     """What a plan is carried out for.
 
-    resume   the words of a command that resumes it, e.g. apply FILE; if empty, `apply` with the journal's entry
-    action   apply, or rollback
-    undoes   the entry of the journal that is rolled back
-    before   the replicas when the plan was first begun; empty if this is its first run
-    title    the heading of the moves, which are shown before the user is asked; None if that has been done
-    yes      whether to go on without asking
-    dry_run  whether the moves are only shown
+    resume          the words of a command that resumes it, e.g. apply FILE; if empty, `apply` with the journal's entry
+    undone          the entry that is rolled back
+    title           the heading of the moves, which are shown before the user is asked; None if that has been done
+    yes             whether to continue without asking
+    of_manifest     whether it is a step of a manifest, which is resumed and undone as a whole
+    former_cordons  the cordons that brokers get back first, since no replica can move to a cordoned place
+    dry_run         whether the moves are only shown
     """
 
     resume: tuple[str, ...] = ()
-    action: str = "apply"
-    undoes: str | None = None
-    before: Mapping[TopicPartition, Replicas] = {}
+    undone: RecordedReassignment | None = None
     title: str | None = None
     yes: bool = False
-    # The run of a manifest is resumed and undone as a whole, not by the commands of `kcli reassign`.
     of_manifest: bool = False
-    # A rollback first gives brokers these cordons again, since no replica can move to a cordoned place.
     former_cordons: Cordons = NO_CORDONS
     dry_run: bool = False
 
-
-class Observation(NamedTuple):
-    """The state of the cluster, and the responses that it was made from."""
-
-    cluster: ClusterState
-    topics: tuple[Topic, ...]
-    moves: tuple[Reassignment, ...]
-    log_dirs: tuple[DirectoryMoveStatus, ...]
+    @property
+    def action(self) -> str:
+        return "rollback" if self.undone else "apply"
 
 
 def carry_out(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> Report:
     """Carry out a plan, or the rest of it. Raises Failure: it does not fit the cluster, or the user does not agree."""
-    # The drain of an empty broker, and its rollback, change only cordons.
-    if plan.targets or not (plan.cordons or task.former_cordons):
-        checks.check_plan(plan)
-    cluster = admin.describe_cluster()
-    if not options.force:
-        checks.check_cluster(plan, cluster.id)
-    _check_brokers(admin, plan, cluster)
-    queries.current_replicas(admin, plan)
-    checks.check_log_dirs(plan, queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories}))
-    run = _Run(admin, plan, options, cluster, task)
+    job = Job(admin, plan, options, task)
     if task.dry_run:
-        return dry_runs.report(run.planned_changes())
-    run.ask_user()
+        return dry_runs.report(job.planned_changes())
+    job.measure_write_rates()
+    job.ask_user()
     with StopRequests() as stop_requests:
-        outcome, exit_code = run.run(stop_requests)
-    return run.report(outcome, exit_code)
+        run = job.begin()
+        try:
+            run.complete(stop_requests, options.interval_ms)
+        except Stopped as stopped:
+            return job.end(run, stopped)._replace(exit_code=stopped.exit_code)
+        except Failure as failure:
+            job.end(run, failure)
+            raise
+        return job.end(run)
 
 
-def _check_brokers(admin: Admin, plan: ReassignmentPlan, cluster: Cluster) -> None:
-    alive = {broker.id for broker in cluster.brokers}
-    if not all(alive.issuperset(target.replicas) for target in plan.targets):
-        checks.check_brokers(plan, alive, {broker.id for broker in admin.describe_cluster(fenced=True).brokers})
+class Job:
+    """A plan on its cluster, from its checks to its report. Making one changes nothing. Raises Failure."""
 
-
-class _Run:
-    def __init__(
-        self, admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, cluster: Cluster, task: Task
-    ) -> None:
-        self._admin, self._plan, self._options, self._cluster, self._task = admin, plan, options, cluster, task
-        self._alive = {broker.id for broker in cluster.brokers}
-        self._keys = [target.key for target in plan.targets]
-        self._entry: str | None = None  # of the journal
-        self._cordons_before = NO_CORDONS
-        self._elected: list[TopicPartition] = []
-        self._election_failures: tuple[str, ...] = ()
-        self._cleared = throttles.ClearedThrottles()
-        self._first = self._observe()
+    def __init__(self, admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: Task) -> None:
+        self._admin = admin
+        self._options = options
+        self._task = task
+        # The drain of an empty broker, and its rollback, change only cordons.
+        if plan.targets or not (plan.cordons or task.former_cordons):
+            checks.check_plan(plan)
+        self._cluster = admin.describe_cluster()
         if not options.force:
-            self._check_fit()
-        replicas = self._first.cluster.replicas
-        self._before = {key: task.before.get(key, replicas[key]) for key in self._keys}
-        self._observation = self._first
-        min_isr = queries.min_in_sync_replicas(admin, {topic for topic, _ in self._keys})
-        relocating = next_batch.relocating_brokers(self._first.log_dirs)
-        sizes, under_replicated = self._query_sizes(), self._find_under_replicated()
-        state = RunState(plan.targets, sizes, under_replicated, min_isr=min_isr, relocating=relocating)
-        copies = [state.copy_of(target, self._before[target.key], self._first.cluster) for target in plan.targets]
-        self._bytes_to_copy = {copy.key: copy.size * len(copy.receivers) for copy in copies}
-        self._decision = next_batch.decide(state, self._first.cluster, options.pace, _now_ms())
-        self._rates = self._measure_write_rates()
-        self._throttle = RunThrottle(admin, brokers_on(self._routes(plan.targets)), log_dirs=bool(relocating))
+            checks.check_cluster(plan, self._cluster.id)
+        self._history = journal.recent_entries(self._cluster.id)
+        self._resumed = entries.resumed_entry(self._history, plan, task.undone.id if task.undone else None)
+        stored_throttle = self._resumed.throttle if self._resumed else None
+        self._is_auto = options.auto_throttle or (options.throttle < 0 and stored_throttle == AUTO)
+        targets = self._resumed.plan if self._resumed else plan.targets
+        self._observer = Observer(admin, targets, surveys=options.pace.abort or self._is_auto)
+        self._first = first_look.with_cordons(self._observer.observe(), task.former_cordons)
+        if self._resumed and not first_look.can_resume(plan, self._resumed, self._first):
+            self._resumed = None
+        self._plan = first_look.with_entry(plan, self._resumed) if self._resumed else plan
+        self._goal = self._checked_goal()
+        state = RunState(
+            self._safe_targets(), self._first_throttle(), ignored=self._first.under_replicated or frozenset()
+        )
+        self._state = state._replace(sizes=partition_sizes(self._first))
+        self._preview = reconcile.decide(self._goal, self._state, self._first, now_ms())
+        self._copies = {copy.key: copy for copy in (*self._preview.moving, *self._preview.waiting)}
+        self._entry: str | None = None
+        self._is_new_entry = False
+        self._added_cordons = NO_CORDONS
+        self._failures = list[str]()
+        self._bar = ProgressBar() if options.watch else None
 
-    def _observe(self) -> Observation:
-        moves = self._admin.list_partition_reassignments()
-        needs_all_topics = self._options.pace.abort or self._options.auto_throttle
-        topics = self._admin.describe_topics(None if needs_all_topics else sorted({topic for topic, _ in self._keys}))
-        log_dirs = queries.describe_log_dirs(self._admin, {broker for _, _, broker in self._plan.directories})
-        statuses = log_dir_statuses(self._plan.directories, log_dirs)
-        return Observation(next_batch.cluster_state(topics, moves, statuses), topics, moves, statuses)
+    def _checked_goal(self) -> Goal:
+        plan, options, cluster = self._plan, self._options, self._first
+        if not (plan.former or self._resumed) and not cluster.partitions and plan.targets:
+            # This raises, with the name that may have been meant.
+            queries.current_replicas(plan, queries.describe_topics(self._admin, (row.topic for row in plan.targets)))
+        is_begun = bool(self._resumed or self._task.undone)
+        goal = first_look.goal_of(plan, cluster, force=options.force, is_begun=is_begun)
+        if not {broker for target in plan.targets for broker in target.replicas} <= goal.alive_at_start:
+            registered = {broker.id for broker in self._admin.describe_cluster(fenced=True).brokers}
+            first_look.check_brokers(plan, goal, cluster, registered)
+        checks.check_log_dirs(plan, cluster.log_dirs)
+        # The former replicas of a rollback's plan are those that the undone entry was heading for.
+        former = {key: cluster.replicas(key) for key in goal.former} if self._task.undone else {}
+        former |= entries.plan_of(self._resumed).former if self._resumed else {}
+        return goal._replace(
+            former={**goal.former, **former},
+            pace=options.pace,
+            max_disk=options.disk_limit or plan.max_disk or MAX_DISK,
+            elect=options.elect,
+            min_isr=queries.min_in_sync_replicas(self._admin, {topic for topic, _ in cluster.partitions}),
+        )
 
-    def _check_fit(self) -> None:
-        """Check that the cluster has not changed since the plan was made, and moves no partition to another place.
+    def _safe_targets(self) -> tuple[TargetReplicas, ...]:
+        """A resumed run keeps the order of its entry: the room that its last moves have made may not be free yet."""
+        if self._resumed:
+            return self._plan.targets
+        return first_look.safe_targets(self._plan, self._goal, self._first)
 
-        Raises Failure.
-        """
-        changed = checks.changed_partitions(self._plan, self._first.cluster.replicas)
-        if changed:
-            raise Failure(render.stale(changed), render.STALE_PLAN_ADVICE)
-        conflicts = next_batch.conflicting_moves(self._plan, self._first.cluster)
-        if conflicts:
-            raise Failure(render_batches.conflicts(conflicts), CONFLICT_ADVICE)
+    def _first_throttle(self) -> Throttle:
+        """A run owns the throttles of its entry, of the entry that it undoes, and of the moves that it takes over."""
+        cluster, resumed = self._first, self._resumed
+        owners = [entry for entry in (self._continued_entry(), self._task.undone) if entry]
+        claims = entries.unreleased_claims(owners)
+        rate = resumed.throttle if resumed and isinstance(resumed.throttle, int) else None
+        if resumed is None or resumed.topic_ids is None:
+            moves = [cluster.moves[row.key] for row in self._plan.targets if reconcile.is_moving_to(row, cluster)]
+            cancelled = [cluster.moves[key] for key in self._goal.to_cancel.keys() & cluster.moves.keys()]
+            rate = throttle_claims.lowest_rate(throttle_claims.claims_of_listed_moves(moves, cluster.configs))
+            if self._task.undone and self._task.undone.topic_ids is None:
+                moves += cancelled
+            claims = {**throttle_claims.claims_of_listed_moves(moves, cluster.configs), **claims}
+        inherited = entries.unreleased_claims(self._history)
+        throttle = Throttle(rate, claims=claims, inherited=inherited, seen=cluster.configs)
+        if self._is_auto:
+            return throttle.overriding(cluster.configs).with_auto(AutoThrottle.above(0))
+        if self._options.throttle >= 0:
+            return throttle.overriding(cluster.configs)._replace(rate=self._options.throttle)
+        return throttle
 
-    def _query_sizes(self) -> dict[TopicPartition, int]:
-        """Bytes of the leaders' replicas."""
-        leaders = {key: leader for key in self._keys if (leader := self._first.cluster.leaders[key]) is not None}
-        sizes = replica_sizes(queries.describe_log_dirs(self._admin, leaders.values()))
-        return {key: sizes[*key, leader] for key, leader in leaders.items() if (*key, leader) in sizes}
+    def _continued_entry(self) -> RecordedReassignment | None:
+        return self._resumed or entries.continued_drain(self._history, self._plan)
 
-    def _measure_write_rates(self) -> dict[TopicPartition, int]:
+    @property
+    def _has_moves(self) -> bool:
+        preview = self._preview
+        return len(preview.done) + len(preview.skipped) < len(self._plan.targets) or bool(preview.actions.elect)
+
+    def measure_write_rates(self) -> None:
         """That takes a moment, so it is done only if there is a throttle which the writes could use up."""
-        cluster = self._first.cluster
-        state = self._decision.state
-        keys = [row.key for row in state.targets if state.copy_of(row, cluster.replicas[row.key], cluster).receivers]
-        if not (keys and self._options.is_throttled):
-            return {}
-        return current_write_rates(self._admin, {key: cluster.leaders[key] for key in keys})
+        leaders = {key: copy.leader for key, copy in self._copies.items() if copy.receivers}
+        if leaders and self._state.throttle.rate is not None:
+            self.use_write_rates(current_write_rates(self._admin, leaders))
 
-    def _copies(self) -> dict[TopicPartition, Copy]:
-        """What the plan copies, from the replicas that its partitions had when this run began."""
-        state, replicas = self._decision.state._replace(write_rates=self._rates), self._first.cluster.replicas
-        return {
-            target.key: state.copy_of(target, replicas[target.key], self._observation.cluster)
-            for target in state.targets
-        }
-
-    def _routes(self, targets: Iterable[TargetReplicas]) -> Routes:
-        """The routes of these targets and of the moves in progress, without those that others have begun meanwhile."""
-        replicas, moves = self._observation.cluster.replicas, self._observation.moves
-        topics = {topic for topic, _ in self._keys} | {move.topic for move in self._first.moves}
-        existing = [target for target in targets if target.key in replicas]
-        return replication_routes([move for move in moves if move.topic in topics], existing, replicas)
-
-    def _find_under_replicated(self) -> frozenset[TopicPartition]:
-        """Partitions outside the plan that are under-replicated before the run."""
-        keys = self._first.cluster.under_replicated - {*self._keys}
-        if keys and self._options.pace.abort:
-            print_message(f"Under-replicated already, and not in the plan: {render_batches.names(sorted(keys))}.")
-        return keys
+    def use_write_rates(self, rates: Mapping[TopicPartition, int]) -> None:
+        self._state = self._state._replace(write_rates=rates)
+        self._copies = {key: copy._replace(write_rate=rates.get(key, 0)) for key, copy in self._copies.items()}
 
     def planned_changes(self) -> list[str]:
         """What is left to do of the plan, for a dry run."""
+        self._report_skipped(self._preview.skipped)
         restored = cordons.restorations(self._admin, self._task.former_cordons)
-        replicas, done = self._first.cluster.replicas, {*self._decision.done}
+        moving = {copy.key for copy in self._preview.moving}
+        targets = [row for row in self._state.targets if row.key in self._copies and row.key not in moving]
+        replicas = {target.key: self._first.replicas(target.key) for target in targets}
+        claimed = throttle_claims.places(self._state.throttle.claims)
         return [
             *(f"restore the former cordons of {change.name}" for change in restored),
             *(f"cordon {change.name}" for change in cordons.additions(self._admin, self._plan.cordons)),
-            *render.planned_moves([target for target in self._plan.targets if target.key not in done], replicas),
+            *(f"cancel the move of {render.name(key)}" for key in sorted(self._goal.to_cancel)),
+            *(f"wait for {render.name(key)}, which is moving" for key in sorted(moving)),
+            *render.planned_moves(targets, replicas),
+            *render.planned_releases(claimed),
         ]
 
     def ask_user(self) -> None:
         """Show what will move, and ask the user. Raises Setup: the user does not agree."""
-        if self._decision.finished:
+        if not self._has_moves:
             return
         if self._task.title is not None:
             self._show_moves(self._task.title)
         if self._options.throttle >= 0:
-            for warning in throttle_warnings(self._copies().values(), self._options.throttle):
+            for warning in throttle_warnings(self._copies.values(), self._options.throttle):
                 print_message(f"Warning: {warning}")
-        if self._task.title is None or self._task.yes or not sys.stdin.isatty():
+        if self._task.title is None or self._task.yes or not prompts.can_prompt():
             return
-        if not ask("Carry it out?", subject=Subject(self._admin, {topic for topic, _ in self._keys})):
+        if not ask("Carry it out?", subject=Subject(self._admin, {topic for topic, _ in self._first.partitions})):
             raise Setup("Nothing was changed.")
 
     def _show_moves(self, title: str) -> None:
-        replicas, sizes, done = self._first.cluster.replicas, self._decision.state.sizes, {*self._decision.done}
-        relocating, directories = self._decision.state.relocating, self._plan.directories
         moves = [
             ReplicaMove(
                 target.key,
-                replicas[target.key],
+                self._first.replicas(target.key),
                 target.replicas,
-                sizes.get(target.key),
-                {broker: directories[*target.key, broker] for broker in relocating.get(target.key, ())},
+                self._state.sizes.get(target.key),
+                {broker: target.directories[broker] for broker in self._copies[target.key].relocating},
             )
-            for target in self._decision.state.targets
-            if target.key not in done
+            for target in self._state.targets
+            if target.key in self._copies
         ]
         broker = self._cluster.brokers[0]
         where = f"on the cluster {self._cluster.id or 'without an id'} ({broker.host}:{broker.port})"
         write_stderr(render_batches.moves(f"{title} {where}", moves) + "\n")
 
-    def run(self, stop_requests: StopRequests) -> tuple[str, int]:
-        """Carry out the plan. Returns the outcome (done, failed, stopped, interrupted) and the exit code."""
-        resumed_entry = self._find_resumed_entry()
-        outcome = "failed"
-        try:
-            outcome, exit_code = self._run(stop_requests, resumed_entry)
-        finally:
-            entry = self._entry or (resumed_entry if outcome == "done" else None)
-            if entry is not None:
-                JOURNAL.complete(entry, outcome=outcome)
-        return outcome, exit_code
-
-    def _run(self, stop_requests: StopRequests, resumed_entry: str | None) -> tuple[str, int]:
-        for line in render_batches.resumed(len(self._decision.done), self._decision.moving):
-            print_message(line)
-        if not (self._first.moves or self._first.cluster.moving_log_dirs):
-            throttles.warn_of_throttles(self._admin)
-        is_new_entry = False
+    def begin(self) -> Run:
+        """Write the journal's entry, and change the cordons. Raises Failure."""
+        self._introduce()
         new_cordons = cordons.additions(self._admin, self._plan.cordons)
         former_cordons = cordons.restorations(self._admin, self._task.former_cordons)
-        try:
-            if new_cordons or former_cordons or not self._decision.finished:
-                self._entry = resumed_entry or self._record()
-                cordons.restore_cordons(self._admin, former_cordons)
-                self._add_cordons(new_cordons)
-                is_new_entry = resumed_entry is None and not former_cordons and not self._decision.finished
-            if not self._decision.finished:
-                self._begin_throttle()
-                # The first moves depend on the throttle. This is no second look at under-replicated partitions.
-                self._decide(self._decision.state._replace(suspected=frozenset()))
-            self._move_batches(stop_requests)
-            if self._decision.must_stop:
-                self._cancel_moves()
-                self._suggest_commands()
-                return "stopped", 1
-            if self._options.elect:
-                self._elect_leaders()
-            return ("failed" if self._decision.state.failed or self._election_failures else "done"), 0
-        except Stopped as stopped:
-            is_throttled = self._throttle.throttled is not None
-            for line in render_batches.interrupted(self._decision.moving, throttled=is_throttled):
-                print_message(line)
-            self._suggest_commands()
-            return "interrupted", stopped.exit_code
-        except Failure:
-            self._suggest_commands()
-            raise
-        finally:
-            if is_new_entry and not self._decision.state.missing_since:  # nothing was submitted
-                self._forget_entry()
-            self._clear_throttles()
-
-    def _record(self) -> str | None:
-        """Write the journal's entry. It has the present log directory of each replica for which the plan names one."""
-        paths = {status[:3]: status.current for status in self._first.log_dirs}
-        former = [
-            TargetReplicas(*key, replicas, tuple(paths.get((*key, broker)) or ANY for broker in replicas))
-            for key, replicas in sorted(self._before.items())
-        ]
-        task = self._task
-        return record(
-            task.action, self._cluster.id, self._plan.targets, former, task.undoes, of_manifest=task.of_manifest
+        undone = self._task.undone
+        is_first_rollback = undone and not any(entry.undoes == undone.id for entry in self._history)
+        if self._continued_entry() or self._has_moves or new_cordons or former_cordons or is_first_rollback:
+            self._record(new_cordons)
+        self._failures += cordons.restore_cordons(self._admin, former_cordons)
+        for broker in sorted(self._task.former_cordons.keys() - self._goal.alive_at_start):
+            self._failures.append(f"The cordon of broker {broker} cannot be lifted: it is not alive.")
+        self._added_cordons = cordons.add_cordons(self._admin, new_cordons)
+        if self._entry and (rejected := {change.broker for change in new_cordons} - self._added_cordons.keys()):
+            journal.forget_cordons(self._entry, rejected)
+        bytes_to_copy = {row.key: _bytes_to_copy(self._copies.get(row.key)) for row in self._state.targets}
+        return Run(
+            self._admin,
+            self._observer,
+            self._goal,
+            self._preview._replace(state=self._state),
+            entry=self._entry,
+            watch=CopyWatch(self._admin, bytes_to_copy, self._bar),
+            lifts_cordon=bool(self._task.former_cordons),
         )
 
-    def _add_cordons(self, changes: list[cordons.CordonChange]) -> None:
-        self._cordons_before = cordons.add_cordons(self._admin, changes)
-        if self._cordons_before and self._entry:
-            record_cordons(self._entry, self._plan.cordons, self._cordons_before)
+    def _introduce(self) -> None:
+        """Say what the run finds, and choose the first rate of an automatic throttle."""
+        preview, cluster = self._preview, self._first
+        if self._state.ignored and self._options.pace.abort:
+            names = render_batches.names(sorted(self._state.ignored))
+            print_message(f"Under-replicated already, and not in the plan: {names}.")
+        for line in render_batches.resumed(len(preview.done), [copy.key for copy in preview.moving]):
+            print_message(line)
+        if not (cluster.moves or preview.moving or self._state.throttle.claims):
+            throttles.warn_of_throttles(self._admin)
+        is_limit_given = self._options.disk_limit is not None
+        if unmeasured := first_look.unmeasured_brokers(self._copies.values(), cluster, is_limit_given=is_limit_given):
+            print_message(render_batches.unmeasured(unmeasured))
+        if self._is_auto and self._has_moves:
+            first_keys = [copy.key for copy in (*preview.moving, *(start.copy for start in preview.actions.start))]
+            auto = AutoThrottle.above(busiest_writes(self._copies[key] for key in first_keys))
+            self._state = self._state._replace(throttle=self._state.throttle.with_auto(auto))
+            print_message(render_batches.auto_throttle_begins(auto.rate))
+
+    def _record(self, new_cordons: list[cordons.CordonChange]) -> None:
+        """The entry has the present log directory of each replica for which the plan names one."""
+        cluster, task = self._first, self._task
+        targets = [target for target in self._state.targets if target.key not in self._preview.skipped]
+        places = disk_order.replica_places(cluster.log_dirs)
+        former = []
+        for target in sorted(targets):
+            replicas = self._goal.former[target.key]
+            paths = {broker: places.get((*target.key, broker), (ANY, 0))[0] for broker in target.directories}
+            former.append(TargetReplicas(*target.key, replicas, tuple(paths.get(broker, ANY) for broker in replicas)))
+        entry = journal.new_entry(task.action, self._cluster.id, targets, former, cluster.topic_ids)._replace(
+            undoes=task.undone.id if task.undone else None,
+            cordons=self._plan.cordons,
+            former_cordons={change.broker: change.before for change in new_cordons},
+            of_manifest=task.of_manifest,
+            max_disk=self._goal.max_disk,
+        )
+        earlier = self._continued_entry()
+        self._is_new_entry = earlier is None
+        if earlier:
+            entry = entries.continuation(earlier, entry, is_same_plan=bool(self._resumed))
+        self._entry = journal.save(journal.with_throttle(entry, self._state.throttle))
+        if self._entry and task.undone and task.undone.claims:
+            journal.record_claims(task.undone.id, {})
+
+    def end(self, run: Run, cause: Stopped | Failure | None = None) -> Report:
+        """Record and report the end of a run; `cause` has kept it from finishing."""
+        if self._bar:
+            self._bar.clear()
+        moving = [] if cause is None else run.halt(cause)
+        outcome = self._outcome(run, cause)
+        throttle = run.state.throttle
+        if isinstance(cause, Stopped) or moving:
+            is_throttled = throttle.rate is not None
+            print_message(
+                render_batches.halted(moving, is_interrupt=isinstance(cause, Stopped), throttled=is_throttled)
+            )
+        elif run.state.under_replicated and not run.cancelled:
+            print_message("No moves were in progress.")
+        self._report_skipped(run.decision.skipped)
+        is_void = self._is_new_entry and self._has_moves and not (run.has_changed_replicas or self._preview.moving)
+        if is_void and outcome != "done" and not (throttle.claims or self._task.former_cordons):
+            self._forget_entry()
+        elif self._entry:
+            JOURNAL.complete(self._entry, outcome=outcome)
+        if outcome != "done" and self._entry and not self._task.of_manifest:
+            self._suggest_commands(is_moving=bool(moving))
+        cleared = run.cleared
+        if cleared.data and not cleared.claims:
+            self._release_earlier_entries()
+        for line in () if moving else (*cleared.remaining, *cleared.notes):
+            print_message(line)
+        return self._report(run, outcome, cleared)
+
+    def _release_earlier_entries(self) -> None:
+        """This run has taken over some of their throttles. The others are no more needed than its own."""
+        try:
+            throttles.release_entries(self._admin, journal.recent_entries(self._cluster.id))
+        except Failure as failure:
+            print_message(f"Earlier runs may have left throttles: {failure.message}")
+
+    def _outcome(self, run: Run, cause: Stopped | Failure | None) -> str:
+        if cause is not None:
+            return "interrupted" if isinstance(cause, Stopped) else "failed"
+        if run.state.under_replicated or run.state.given_up:
+            return "stopped"
+        return "failed" if run.state.failed.keys() - run.decision.skipped.keys() or self._failures else "done"
+
+    def _report_skipped(self, skipped: Mapping[TopicPartition, str]) -> None:
+        for line in render_batches.skipped_partitions(skipped):
+            print_message(line)
 
     def _forget_entry(self) -> None:
         """Leave nothing of a run that has moved nothing. If its cordons cannot be lifted, the entry stays for them."""
         try:
-            cordons.restore_cordons(self._admin, cordons.restorations(self._admin, self._cordons_before))
+            failures = cordons.restore_cordons(self._admin, cordons.restorations(self._admin, self._added_cordons))
         except Failure as failure:
-            print_message(f"The cordon stays until a rollback: {failure.message}")
-        else:
+            failures = [f"The cordon stays until a rollback: {failure.message}"]
+        self._failures += failures
+        if not failures:
             JOURNAL.forget(self._entry)
             self._entry = None
+        elif self._entry:
+            JOURNAL.complete(self._entry, outcome="failed")
 
-    def _find_resumed_entry(self) -> str | None:
-        """The journal's entry of this plan if it was begun before; that entry has the original replicas."""
-        if not (self._decision.done or self._decision.moving):
-            return None
-        last = JOURNAL.newest_readable(self._cluster.id)
-        targets = {target.key: target.replicas for target in self._plan.targets}
-        if last is None or ReassignmentPlan(last.plan).directories != self._plan.directories:
-            return None
-        return last.id if {target.key: target.replicas for target in last.plan} == targets else None
-
-    def _begin_throttle(self) -> None:
-        if self._options.auto_throttle:
-            copies, first_keys = self._copies(), [*self._decision.moving, *(row.key for row in self._decision.submit)]
-            auto = AutoThrottle.above(busiest_writes(copies[key] for key in first_keys))
-            print_message(render_batches.auto_throttle_begins(auto.rate))
-            self._throttle.begin(auto, self._alive)
-        elif self._options.throttle >= 0:
-            self._throttle.begin(self._options.throttle, self._alive)
-        elif self._decision.moving:
-            self._throttle.take_over()
-
-    def _decide(self, state: RunState) -> None:
-        state = state._replace(write_rates=self._rates, throttle=self._throttle.rate)
-        self._decision = next_batch.decide(state, self._observation.cluster, self._options.pace, _now_ms())
-
-    def _move_batches(self, stop_requests: StopRequests) -> None:
-        """Submit partitions whenever there is room for them, until all is done or the run must stop."""
-        watch = CopyWatch(self._admin, self._throttle, self._bytes_to_copy, is_shown=self._options.watch)
-        bar = ProgressBar()
-        deadline: float | None = None
-        waiting_lines: list[str] = []
-        try:
-            while not (self._decision.finished or self._decision.must_stop):
-                stop_requests.check()
-                try:
-                    self._submit()
-                    stop_requests.sleep(self._options.interval_ms / 1000)
-                    self._observation = self._observe()
-                    self._decide(self._decision.state)
-                    printed, waiting_lines = waiting_lines, render_batches.waiting(self._decision.waiting)
-                    for line in waiting_lines:
-                        if line not in printed:
-                            print_message(line)
-                    if not self._decision.must_stop:
-                        watch.look(self._copies, self._decision, self._observation.topics, _now_ms())
-                        self._rates |= watch.write_rates
-                    if self._options.watch:
-                        bar.update(watch.progress)
-                    deadline = None
-                except Unreachable:
-                    deadline = deadline or time.monotonic() + UNREACHABLE_S
-                    if time.monotonic() >= deadline:
-                        raise
-                    self._decision = self._decision._replace(submit=())
-                    stop_requests.sleep(self._options.interval_ms / 1000)
-        finally:
-            bar.clear()
-
-    def _submit(self) -> None:
-        batch = self._decision.submit
-        if batch:
-            self._throttle.follow_user()
-        self._throttle.apply_to(self._routes(batch))
-        if not batch:
-            return
-        keys = [target.key for target in batch]
-        remaining = len(self._decision.state.targets) - len(self._decision.done) - len(keys)
-        remaining -= len(self._decision.moving) + len(self._decision.state.failed)
-        print_message(render_batches.submitted(keys, remaining))
-        targets = {target.key: target.replicas for target in batch}
-        responses = (
-            cordons.reassign_after_lift(self._admin, targets)
-            if self._task.former_cordons
-            else self._admin.alter_partition_reassignments(targets)
-        )
-        refused = {key: refusal.message for key, refusal in responses.items() if refusal is not None}
-        moving = tuple(key for key in keys if key not in refused)
-        state = self._decision.state.after_submission(keys, refused)
-        self._decision = self._decision._replace(state=state, submit=(), moving=(*self._decision.moving, *moving))
-        log_dirs = {key: path for key, path in self._plan.directories.items() if key[:2] in moving}
-        if log_dirs:
-            move_log_dirs(self._admin, log_dirs, LOG_DIRS_TIMEOUT_MS)
-
-    def _suggest_commands(self) -> None:
-        """Print the commands that resume the plan and that roll it back."""
-        resume = self._task.resume or (("apply", self._entry) if self._entry else ())
-        if (self._decision.state.missing_since or self._decision.moving) and resume and not self._task.of_manifest:
-            roll_back = ("apply", self._task.undoes) if self._task.undoes else ("rollback",)
-            print_message(f"Resume with: {suggestions.suggest_command('reassign', *resume)}")
-            print_message(f"Roll back with: {suggestions.suggest_command('reassign', *roll_back)}")
-
-    def _cancel_moves(self) -> None:
-        """Cancel the moves in progress: they put load on a cluster in trouble, or would never end."""
-        decision = self._decision
-        moving = [key for key in decision.moving if key in decision.state.missing_since or key in decision.given_up]
-        relocating = {
-            status[:3]: status.current
-            for status in self._observation.log_dirs
-            if status.moving and status.current is not None and status[:2] in moving
+    def _suggest_commands(self, *, is_moving: bool) -> None:
+        undone = self._task.undone
+        commands = {
+            "Resume with": self._task.resume or ("apply", str(self._entry)),
+            "Stop the moves with": ("stop",) if is_moving else (),
+            "Roll back with": ("apply", undone.id) if undone else ("rollback",),
         }
-        responses: Mapping[TopicPartition, Refused | None] = {}
-        if moving:
-            responses = self._admin.alter_partition_reassignments(dict.fromkeys(moving))
-        if relocating:
-            cancel_log_dir_moves(self._admin, relocating)
-        cancelled_log_dirs = {replica[:2] for replica in relocating}
-        cancelled = [key for key in moving if responses.get(key) is None or key in cancelled_log_dirs]
-        if decision.under_replicated:
-            dead = self._alive - {broker.id for broker in self._admin.describe_cluster().brokers}
-            lines = render_batches.stopped_for_others(decision.under_replicated, cancelled, sorted(dead))
-        else:
-            lines = render_batches.stopped_for_offline_broker(cancelled, self._options.pace.broker_timeout_ms)
-        for line in lines:
-            print_message(line)
+        for label, words in commands.items():
+            if words:
+                print_message(f"{label}: {suggestions.suggest_command('reassign', *words)}")
 
-    def _elect_leaders(self) -> None:
-        topics = self._admin.describe_topics(sorted({target.topic for target in self._plan.targets}))
-        keys = next_batch.partitions_to_elect(self._plan.targets, self._before, topics)
-        if not keys:
-            return
-        failures = {
-            key: f"no election: {refusal.message}"
-            for key, refusal in self._admin.elect_leaders("PREFERRED", keys).items()
-            if refusal is not None and refusal.code != ErrorCode.ELECTION_NOT_NEEDED
-        }
-        self._elected = [key for key in keys if key not in failures]
-        self._election_failures = render_batches.failures(failures)
-
-    def _clear_throttles(self) -> None:
-        """Clear the throttles of this run, or of one that was killed; not those of other reassignments."""
-        try:
-            if self._throttle.throttled is None and self._admin.list_partition_reassignments():
-                return
-            self._cleared = throttles.clear_throttles_silently(self._admin, self._plan, self._throttle.throttled)
-        except Failure as failure:
-            remaining = throttles.uncleared_throttle("the plan", failure.message)
-            self._cleared = throttles.ClearedThrottles(remaining=(remaining,))
-        for line in self._cleared.remaining:
-            print_message(line)
-
-    def report(self, outcome: str, exit_code: int) -> Report:
-        decision, failed = self._decision, self._decision.state.failed
-        done = {*decision.done}
+    def _report(self, run: Run, outcome: str, cleared: throttles.ClearedThrottles) -> Report:
+        done, skipped = {*run.decision.done}, run.decision.skipped
+        failed = {key: reason for key, reason in run.state.failed.items() if key not in skipped}
+        waits = {key: wait for wait, keys in run.decision.waits.items() for key in keys} | {**run.state.given_up}
         data = {
             "action": self._task.action,
             "clusterId": self._cluster.id,
             "journal": self._entry,
             "outcome": outcome,
-            "partitions": len(self._keys),
+            "partitions": len(self._plan.targets),
             "done": [render.row_data(key) for key in sorted(done)],
-            "left": [render.row_data(key) for key in self._keys if key not in done],
+            "left": [render.row_data(target.key) for target in self._plan.targets if target.key not in done],
             "failed": [render.row_data(key, message=failed[key]) for key in sorted(failed)],
-            "underReplicated": [render.row_data(key) for key in decision.under_replicated],
-            "awaited": [render.row_data(key, brokers=[*decision.waiting[key]]) for key in sorted(decision.waiting)],
-            "elected": [render.row_data(key) for key in sorted(self._elected)],
-            "bytes": sum(self._bytes_to_copy.values()),
-            "throttle": self._last_rate(),
-            "clearedThrottles": self._cleared.data,
+            "skipped": [render.row_data(key, message=skipped[key]) for key in sorted(skipped)],
+            "underReplicated": [render.row_data(key) for key in sorted(run.state.under_replicated)],
+            "awaited": [
+                render.row_data(key, brokers=[waits[key].broker])
+                for key in sorted(waits)
+                if waits[key].broker is not None
+            ],
+            "elected": [render.row_data(key) for key in sorted(run.elected)],
+            "bytes": sum(map(_bytes_to_copy, self._copies.values())),
+            "throttle": run.state.throttle.rate,
+            "clearedThrottles": cleared.data,
         }
         text = ""
-        if outcome == "done" and self._keys:
-            are_throttles_cleared = self._cleared.data is not None and not self._cleared.remaining
-            text = render_batches.done(len(decision.done), len(self._elected), throttles_cleared=are_throttles_cleared)
-        has_failed = outcome != "done" or bool(self._cleared.remaining)
-        failures = (*render_batches.failures(failed), *self._election_failures)
-        return Report(text, data, failures, has_failed, exit_code)
-
-    def _last_rate(self) -> int | None:
-        if self._throttle.throttled is not None:
-            return self._throttle.rate
-        return self._options.throttle if self._options.throttle >= 0 else None
+        if outcome == "done" and done:
+            are_throttles_cleared = cleared.data is not None and not cleared.claims
+            text = render_batches.done(len(done), len(run.elected), throttles_cleared=are_throttles_cleared)
+        # A partition that the plan knew, and that was deleted since, has nothing left to move.
+        known = self._plan.former.keys() | self._first.partitions.keys()
+        is_incomplete = any(reason != reconcile.TOPIC_DELETED or key not in known for key, reason in skipped.items())
+        has_failed = outcome != "done" or is_incomplete or bool(cleared.remaining)
+        return Report(text, data, (*render_batches.failures(failed), *self._failures), has_failed)
 
 
-def _now_ms() -> int:
-    return int(time.monotonic() * 1000)
+def _bytes_to_copy(copy: Copy | None) -> int:
+    return copy.size * len(copy.receivers) if copy else 0

@@ -1,6 +1,6 @@
-"""Watch the copies of a run: read the sizes of replicas, name partitions that fall behind, and steer the throttle."""
+"""Watch the copies of a run: show their progress, name those that fall behind, and steer `--throttle auto`."""
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Collection, Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicPartition
@@ -8,24 +8,26 @@ from kcli.client.model.moves import PlanProgress
 from kcli.command_line import suggestions
 from kcli.command_line.progress import print_message
 from kcli.reassignments import queries, render_batches
+from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan.auto_throttle import STEP_MS, ReplicaSizes, Traffic, busiest_copy_rate, lagging_brokers
 from kcli.reassignments.plan.copies import Copy, busiest_writes, enough_throttle, throttle_warnings
-from kcli.reassignments.plan.next_batch import Decision
-from kcli.reassignments.plan.partition_status import future_replica_sizes, replica_sizes
+from kcli.reassignments.plan.observation import Observation
+from kcli.reassignments.plan.partition_status import LogDirs, future_replica_sizes, replica_sizes
 from kcli.reassignments.plan.progress import ProgressMeter
-from kcli.reassignments.run_throttle import QUERY_TIMEOUT_MS, RunThrottle
+from kcli.reassignments.plan.reconcile import Decision, RunState
 
 
 class CopyWatch:
-    """Reads sizes once in STEP_MS, or at every look at the cluster if the progress is shown."""
+    """Follows the sizes that the rounds read. `bar` shows the progress, if there is one."""
 
-    def __init__(
-        self, admin: Admin, throttle: RunThrottle, bytes_to_copy: Mapping[TopicPartition, int], *, is_shown: bool
-    ) -> None:
-        self._admin, self._throttle, self._is_shown = admin, throttle, is_shown
+    def __init__(self, admin: Admin, bytes_to_copy: Mapping[TopicPartition, int], bar: ProgressBar | None) -> None:
+        self._admin = admin
+        self._bar = bar
         self._meter = ProgressMeter(bytes_to_copy)
-        self._fixed_rate = throttle.fixed_rate
-        self._last_step: ReplicaSizes | None = None
+        self._fixed_rate: int | None = None
+        # The sizes at the last step of the automatic throttle, and the copies since then.
+        self._step_sizes: ReplicaSizes | None = None
+        self._step_copies = dict[TopicPartition, Copy]()
         # The partitions that the user has been warned of, each with the throttle at that time.
         self._warned = set[tuple[TopicPartition, int | None]]()
 
@@ -33,58 +35,53 @@ class CopyWatch:
     def progress(self) -> PlanProgress:
         return self._meter.progress(self._fixed_rate)
 
-    @property
-    def write_rates(self) -> dict[TopicPartition, int]:
-        """The bytes per second that are written to the moving partitions."""
-        return {copy.key: copy.write_rate for copy in self._meter.copies}
-
     def look(
-        self,
-        plan_copies: Callable[[], Mapping[TopicPartition, Copy]],
-        decision: Decision,
-        topics: Collection[Topic],
-        now_ms: int,
-    ) -> None:
-        """Measure the copies. Once in each step, also adjust or follow the throttle, and warn of copies that lag.
+        self, state: RunState, decision: Decision, cluster: Observation, topics: Collection[Topic], now_ms: int
+    ) -> RunState:
+        """Take a reading. Returns the state with the measured write rates, and with the next automatic throttle.
 
-        plan_copies  returns the copies of all partitions of the plan
-        topics       the topics whose replicas have to keep up
+        topics  those whose replicas have to keep up
         """
-        is_step = self._last_step is None or now_ms - self._last_step.time_ms >= STEP_MS
-        if not (is_step or self._is_shown):
-            return
-        copies = plan_copies()
-        moving = [copies[key] for key in decision.moving]
-        partitions = [partition for topic in topics for partition in topic.partitions]
-        offline = {broker for partition in partitions for broker in partition.offline if broker not in partition.isr}
-        brokers = {broker for copy in moving for broker, _ in copy.links}
-        brokers |= {copy.leader for copy in moving if copy.relocating and copy.leader is not None}
-        if is_step and self._throttle.is_auto:
-            brokers |= {broker for partition in partitions for broker in partition.isr}
-        with self._admin.within(QUERY_TIMEOUT_MS):
-            log_dirs = queries.describe_log_dirs(self._admin, brokers - offline)
-        sizes = ReplicaSizes(now_ms, replica_sizes(log_dirs), future_replica_sizes(log_dirs))
-        self._meter.record(moving, decision.done, sizes)
-        if not is_step:
-            return
-        previous, self._last_step = self._last_step, sizes
-        if previous is None or decision.finished:
-            return
-        if self._throttle.is_auto:
-            is_lagging = bool(decision.state.suspected or lagging_brokers(topics, previous, sizes))
-            copied = busiest_copy_rate(copies.values(), previous, sizes)
-            self._throttle.adjust(Traffic(busiest_writes(self._meter.copies), copied, is_lagging))
-        else:
-            self._throttle.follow_user()
-        if self._fixed_rate != self._throttle.fixed_rate:
-            self._fixed_rate = self._throttle.fixed_rate
+        if self._fixed_rate != state.throttle.fixed_rate:
+            self._fixed_rate = state.throttle.fixed_rate
             self._meter.restart()
-        self._warn_of_falling_behind(decision.waiting.keys())
+        self._meter.record(decision.moving, decision.done, _sizes(cluster.log_dirs, now_ms))
+        self._warn_of_falling_behind(
+            {key for wait, keys in decision.waits.items() if wait.broker is not None for key in keys}
+        )
+        if self._bar:
+            self._bar.update(self.progress)
+        write_rates = {copy.key: copy.write_rate for copy in self._meter.copies}
+        state = state._replace(write_rates={**state.write_rates, **write_rates})
+        self._step_copies |= {copy.key: copy for copy in decision.moving}
+        is_step = self._step_sizes is None or now_ms - self._step_sizes.time_ms >= STEP_MS
+        if state.throttle.auto and is_step and not decision.is_finished:
+            return self._adjust_throttle(state, cluster, topics, now_ms)
+        return state
+
+    def _adjust_throttle(
+        self, state: RunState, cluster: Observation, topics: Collection[Topic], now_ms: int
+    ) -> RunState:
+        """Only this needs the sizes of all replicas in the cluster."""
+        with self._admin.within(queries.QUERY_TIMEOUT_MS):
+            measurable = {*cluster.controller.alive} if any(cluster.log_dirs.values()) else set()
+            sizes = _sizes(queries.describe_log_dirs(self._admin, measurable - cluster.silent), now_ms)
+        previous, self._step_sizes = self._step_sizes, sizes
+        copies, self._step_copies = self._step_copies, {}
+        auto = state.throttle.auto
+        if previous is None or auto is None:
+            return state
+        is_lagging = bool(state.suspected or lagging_brokers(topics, previous, sizes))
+        copied = busiest_copy_rate(copies.values(), previous, sizes)
+        throttle = state.throttle.with_auto(auto.after(Traffic(busiest_writes(self._meter.copies), copied, is_lagging)))
+        if throttle.rate and throttle.rate != state.throttle.rate:
+            print_message(render_batches.throttle_adjusted(throttle.rate, lagging=is_lagging))
+        return state._replace(throttle=throttle)
 
     def _warn_of_falling_behind(self, waiting: Collection[TopicPartition]) -> None:
         """Warn of copies that fall behind, once for each throttle.
 
-        The partitions in `waiting` are left out, since the user already knows that they wait for an offline broker.
+        The partitions in `waiting` are left out, since the user already knows that they wait for a broker.
         """
         rate = self._fixed_rate
         behind = [
@@ -101,3 +98,7 @@ class CopyWatch:
         if rate is not None:
             command = suggestions.suggest_command("reassign", "throttle", enough_throttle(behind, at_least=2 * rate))
             print_message(f"To raise the throttle, run in another terminal: {command}")
+
+
+def _sizes(log_dirs: LogDirs, now_ms: int) -> ReplicaSizes:
+    return ReplicaSizes(now_ms, replica_sizes(log_dirs), future_replica_sizes(log_dirs))

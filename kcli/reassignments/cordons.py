@@ -11,7 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, SettingChange, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
 from kcli.command_line.progress import print_message
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import Refused, Unreachable, few_of
 from kcli.reassignments import queries
 
 # This is metadata.version 4.3-IV0.
@@ -75,25 +75,35 @@ def restorations(admin: Admin, former: Cordons) -> list[CordonChange]:
 
 
 def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
-    """Return the former cordons of the brokers that agreed. A drain also works without, so a refusal only warns."""
+    """Return the former cordons of the brokers that may have agreed. A drain also works without, so a failure warns."""
     former = {}
     for change in changes:
         try:
             _set_cordons(admin, change)
-        except Failure as failure:
+        except (Refused, Unreachable) as failure:
+            state = "may not be" if queries.is_transient(failure) else "is not"
             print_message(
-                f"Warning: broker {change.broker} is not cordoned, and may get new partitions: {failure.message}"
+                f"Warning: broker {change.broker} {state} cordoned, and may get new partitions: {failure.message}"
             )
+            if not queries.is_transient(failure):
+                continue
         else:
-            former[change.broker] = change.before
             print_message(f"Cordoned {change.name}; a rollback lifts the cordon.")
+        former[change.broker] = change.before
     return former
 
 
-def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> None:
+def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> list[str]:
+    """Returns a line for each cordon that stays. The moves to other brokers do not depend on it."""
+    failures = []
     for change in changes:
-        _lift(admin, change)
-        print_message(f"Lifted the cordon of {change.name}.")
+        try:
+            _lift(admin, change)
+        except (Refused, Unreachable) as failure:
+            failures.append(f"The cordon of {change.name} may still be set: {failure.message}")
+        else:
+            print_message(f"Lifted the cordon of {change.name}.")
+    return failures
 
 
 @contextlib.contextmanager
@@ -139,4 +149,10 @@ def reassign_after_lift(
 
 def _set_cordons(admin: Admin, change: CordonChange) -> None:
     setting = SettingChange(CORDONED_LOG_DIRS, ",".join(change.after) or None, "set" if change.after else "delete")
-    queries.change_settings(admin, {ConfigResource("broker", str(change.broker)): [setting]})
+    changes = {ConfigResource("broker", str(change.broker)): [setting]}
+    try:
+        queries.change_settings(admin, changes)
+    except (Refused, Unreachable) as failure:
+        if not queries.is_transient(failure):
+            raise
+        queries.change_settings(admin, changes)  # the request names the wanted state, so it can be repeated

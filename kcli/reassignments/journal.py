@@ -1,47 +1,111 @@
 """The journal of reassignments: what was started on which cluster, and where the replicas were before.
 
-The outcome is added to an entry later: JOURNAL.complete(entry, outcome=...).
+An entry is written before the first change, and updated whenever its run claims throttles, and at its end.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 
+from kcli import guard
 from kcli.changes import journal
 from kcli.changes.journal import Document, Journal
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import Cordons, RecordedReassignment, TargetReplicas
+from kcli.client.model.moves import ConfigKey, RecordedReassignment, TargetReplicas, ThrottleClaim
+from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.plan.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
+from kcli.reassignments.plan.throttle_claims import Claims, Throttle
+
+AUTO = "auto"
+# The entries of a cluster that are searched for runs to resume, and for their throttles and cordons. Each may be large.
+RECENT_ENTRIES = 50
 
 
-def record(
+def new_entry(
     action: str,
     cluster_id: str | None,
     targets: Iterable[TargetReplicas],
     former: Iterable[TargetReplicas],
-    undoes: str | None = None,
-    *,
-    of_manifest: bool = False,
-) -> str | None:
-    """Write an entry, and return its id.
+    topic_ids: Mapping[str, str],
+) -> RecordedReassignment:
+    """An entry that has no id until it is saved."""
+    plan = tuple(targets)
+    ids = {topic: topic_ids[topic] for topic in sorted({target.topic for target in plan})}
+    return RecordedReassignment("", cluster_id, journal.timestamp(), plan, tuple(former), action, topic_ids=ids)
 
-    Returns None if it cannot be written; the reassignment continues without it.
+
+def with_throttle(entry: RecordedReassignment, throttle: Throttle) -> RecordedReassignment:
+    return entry._replace(throttle=_stored_rate(throttle), claims=throttle.claims)
+
+
+def _stored_rate(throttle: Throttle) -> int | str | None:
+    return AUTO if throttle.auto else throttle.rate
+
+
+def save(entry: RecordedReassignment) -> str | None:
+    """Write or update an entry, and return its id; None if it cannot be written. The reassignment continues then.
+
+    Raises ChangeRefused: the guard allows no change.
     """
-    return JOURNAL.write(
-        {
-            "cluster_id": cluster_id,
-            "began": journal.timestamp(),
-            "action": action,
-            "undoes": undoes,
-            "plan": render.document(targets),
-            "former": render.document(former),
-            **({"of_manifest": True} if of_manifest else {}),
-        }
-    )
+    document: Document = {
+        "cluster_id": entry.cluster_id,
+        "began": entry.began,
+        **({"action": entry.action} if entry.action else {}),
+        "undoes": entry.undoes,
+        "plan": render.document(entry.plan),
+        "former": render.document(entry.former),
+        **({"of_manifest": True} if entry.of_manifest else {}),
+        "cordons": cordons_document(entry.cordons),
+        "former_cordons": cordons_document(entry.former_cordons),
+        "topic_ids": entry.topic_ids,
+        "max_disk": entry.max_disk,
+        "throttle": entry.throttle,
+        "claims": _claims_document(entry.claims),
+    }
+    if not entry.id:
+        return JOURNAL.write(document)
+    guard.approve_change()
+    JOURNAL.complete(entry.id, **document, outcome=entry.outcome)
+    return entry.id
 
 
-def record_cordons(entry: str, cordons: Cordons, former: Cordons) -> None:
-    """Add to an entry what its plan cordons, and the former cordons of the brokers on which that has changed them."""
-    JOURNAL.complete(entry, cordons=cordons_document(cordons), former_cordons=cordons_document(former))
+def record_throttle(entry: str | None, throttle: Throttle) -> None:
+    if entry is not None:
+        JOURNAL.complete(entry, throttle=_stored_rate(throttle), claims=_claims_document(throttle.claims))
+
+
+def record_claims(entry: str, claims: Claims) -> None:
+    JOURNAL.complete(entry, claims=_claims_document(claims))
+
+
+def forget_cordons(entry: str, brokers: Collection[int]) -> None:
+    """Record that these brokers have rejected their cordons, so that a rollback leaves them alone."""
+    former = {broker: paths for broker, paths in JOURNAL.read(entry).former_cordons.items() if broker not in brokers}
+    JOURNAL.complete(entry, former_cordons=cordons_document(former))
+
+
+def _claims_document(claims: Claims) -> list[Document]:
+    return [{**key._asdict(), **claims[key]._asdict()} for key in sorted(claims)]
+
+
+def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
+    """The last readable entries of a cluster, the newest first. `history` reports those that are corrupt."""
+    entries = list[RecordedReassignment]()
+    for entry_id in reversed(JOURNAL.ids()):
+        if len(entries) == RECENT_ENTRIES:
+            break
+        with suppress(Failure):
+            if (entry := JOURNAL.read(entry_id)).cluster_id == cluster_id:
+                entries.append(entry)
+    return entries
+
+
+def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:
+    """The last entry that has started one of these moves, unless it is done."""
+    for entry in recent_entries(cluster_id):
+        if any(target.key in moving for target in entry.plan):
+            return None if entry.outcome == "done" else entry
+    return None
 
 
 def record_cancellation(cluster_id: str | None, keys: Collection[TopicPartition]) -> None:
@@ -52,18 +116,26 @@ def record_cancellation(cluster_id: str | None, keys: Collection[TopicPartition]
 
 
 def _read(entry: str, document: Document) -> RecordedReassignment:
+    claims = {
+        ConfigKey(*map(row.get, ConfigKey._fields)): ThrottleClaim(*map(row.get, ThrottleClaim._fields))
+        for row in document.get("claims", ())
+    }
     return RecordedReassignment(
         entry,
         document["cluster_id"],
         document["began"],
         parse_targets(document["plan"]),
         parse_targets(document["former"]),
-        document.get("action"),
-        document.get("undoes"),
-        document.get("outcome"),
-        parse_cordons(document.get("cordons", {})),
-        parse_cordons(document.get("former_cordons", {})),
-        bool(document.get("of_manifest")),
+        action=document.get("action"),
+        undoes=document.get("undoes"),
+        outcome=document.get("outcome"),
+        cordons=parse_cordons(document.get("cordons", {})),
+        former_cordons=parse_cordons(document.get("former_cordons", {})),
+        of_manifest=bool(document.get("of_manifest")),
+        topic_ids=document.get("topic_ids"),
+        max_disk=document.get("max_disk"),
+        throttle=document.get("throttle"),
+        claims=claims,
     )
 
 

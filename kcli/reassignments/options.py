@@ -9,6 +9,7 @@ import click
 from kcli.command_line.options import together
 from kcli.errors import Usage
 from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.journal import AUTO
 from kcli.reassignments.plan.copies import MOVES_PER_BROKER
 from kcli.reassignments.plan.disk_order import MAX_DISK
 from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
@@ -17,7 +18,6 @@ from kcli.text.quantities import parse_share
 
 Result = TypeVar("Result")
 ABORT_CONDITIONS = ("under-replicated", "none")
-AUTO = "auto"
 INTERVAL_MS = 1000
 
 
@@ -79,8 +79,8 @@ PACE_OPTIONS = (
         type=click.IntRange(1),
         default=BROKER_TIMEOUT_MS,
         metavar="MS",
-        help="Also stop when a broker that partitions move to has been offline for this long; not with --abort-on "
-        f"none. Default: {BROKER_TIMEOUT_MS}.",
+        help="Give up a move that has waited this long for a broker, or for room on a disk. "
+        f"Default: {BROKER_TIMEOUT_MS}.",
     ),
     click.option(
         "--interval",

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Mapping
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic, TopicPartition
 from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
-from kcli.errors import Refused, Unreachable, few_of
+from kcli.errors import Failure, LoginUnavailable, Refused, Unreachable, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition
 from kcli.text import spelling
@@ -13,6 +13,28 @@ from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
 
 MAX_NAMED = 20  # partitions in a message
+# A broker that does not answer must not keep a run from watching the cluster for long.
+QUERY_TIMEOUT_MS = 10_000
+TRANSIENT_ERRORS = frozenset(
+    {
+        ErrorCode.REQUEST_TIMED_OUT,
+        ErrorCode.NETWORK_EXCEPTION,
+        ErrorCode.NOT_CONTROLLER,
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        ErrorCode.LEADER_NOT_AVAILABLE,
+        ErrorCode.BROKER_NOT_AVAILABLE,
+        ErrorCode.REPLICA_NOT_AVAILABLE,
+        ErrorCode.THROTTLING_QUOTA_EXCEEDED,
+        ErrorCode.UNKNOWN_SERVER_ERROR,
+    }
+)
+
+
+def is_transient(failure: Failure) -> bool:
+    """Whether a request may succeed if it is repeated. A change that has failed like this may have been made."""
+    if isinstance(failure, Refused):
+        return failure.code in TRANSIENT_ERRORS
+    return isinstance(failure, Unreachable | LoginUnavailable)
 
 
 def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
@@ -31,14 +53,20 @@ def describe_topics(admin: Admin, names: Iterable[str]) -> tuple[Topic, ...]:
     return topics
 
 
-def current_replicas(admin: Admin, plan: ReassignmentPlan) -> dict[TopicPartition, Replicas]:
-    """The replicas of the partitions in a plan. Raises Refused: a topic or partition does not exist."""
-    replicas = replicas_by_partition(describe_topics(admin, (target.topic for target in plan.targets)))
+def current_replicas(plan: ReassignmentPlan, topics: Iterable[Topic]) -> dict[TopicPartition, Replicas]:
+    """The replicas of the partitions in a plan. Raises Refused: a partition does not exist."""
+    replicas = replicas_by_partition(topics)
     missing = [key for key in sorted({target.key for target in plan.targets}) if key not in replicas]
     if missing:
         names = few_of([f"{topic}-{partition}" for topic, partition in missing], most=MAX_NAMED)
         raise Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition: {names}")
     return replicas
+
+
+def with_topic_ids(admin: Admin, plan: ReassignmentPlan) -> ReassignmentPlan:
+    """A plan that is limited to the topics which have its names now."""
+    names = {target.topic for target in plan.targets}
+    return plan._replace(topic_ids={topic.name: topic.id for topic in admin.list_topics() if topic.name in names})
 
 
 def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:

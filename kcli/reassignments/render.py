@@ -1,7 +1,7 @@
 """The texts of kafka-reassign-partitions.sh, its JSON to the byte, more texts of kcli, and data for --output json."""
 
 import json
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import (
@@ -15,7 +15,7 @@ from kcli.client.model.moves import (
     ReplicaKey,
     TargetReplicas,
 )
-from kcli.errors import Refused, few_lines, few_of
+from kcli.errors import Refused, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.documents import cordons_document
 from kcli.text.java import number_order, set_order
@@ -31,7 +31,6 @@ KEEP_VERIFYING = (
     "removed.\n"
 )
 NO_MOVES = "None of the specified partition moves are active."  # Kafka prints no line end after it
-STALE_PLAN_ADVICE = "Make a new plan, or execute this one with --force."
 MAX_LINES = 20  # of a message with a line for each partition
 MAX_SHOWN = 5  # partitions of an entry of the journal
 Refusals = Mapping[TopicPartition, Refused]
@@ -56,7 +55,8 @@ def plan_file(plan: ReassignmentPlan) -> str:
     former = [TargetReplicas(*key, replicas, ("any",) * len(replicas)) for key, replicas in plan.former.items()]
     fields = {**document(plan.targets), "cluster_id": plan.cluster_id, "former": document(former)}
     cordons = {"cordons": cordons_document(plan.cordons)} if plan.cordons else {}
-    return f"{_compact({**fields, **cordons})}\n"
+    limits = {name: value for name, value in (("topic_ids", plan.topic_ids), ("max_disk", plan.max_disk)) if value}
+    return f"{_compact({**fields, **cordons, **limits})}\n"
 
 
 def _compact(value: object) -> str:
@@ -92,12 +92,6 @@ def before(current: Iterable[TargetReplicas]) -> str:
         f"Current partition replica assignment\n\n{_document_text(current)}\n\n"
         "Save this to use as the --reassignment-json-file option during rollback\n"
     )
-
-
-def stale(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> str:
-    """The message for changed partitions, each with its replicas when the plan was made, and now."""
-    lines = [f"{name(key)}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
-    return "\n".join(["The cluster has changed since this plan was made", *few_lines(lines, MAX_LINES)])
 
 
 def throttled(kind: str, bytes_per_s: int) -> str:
@@ -240,6 +234,19 @@ def uncleared_throttle(place: str, reason: str, unthrottle_command: str) -> str:
     return f"The throttle of {place} is not cleared: {reason.rstrip('.')}. Clear it later with: {unthrottle_command}"
 
 
+def throttle_in_use(places: LeftoverThrottles, unthrottle_command: str) -> str:
+    return f"The throttle stays on {_places(places)} for other moves. After them, run: {unthrottle_command}"
+
+
+def planned_releases(places: LeftoverThrottles) -> list[str]:
+    """The throttles that a dry run would clear."""
+    return [
+        f"clear the throttle of {kind} {name}"
+        for kind, names in zip(("broker", "topic"), places, strict=True)
+        for name in names
+    ]
+
+
 def unthrottled(leftover: LeftoverThrottles) -> str:
     places = _places(leftover)
     return f"Cleared the throttles on {places}.\n" if places else "No throttle is set.\n"
@@ -282,8 +289,8 @@ def _outcome(recorded: RecordedReassignment) -> str:
     """What an entry was, and how it ended. Entries of older versions do not say that."""
     if recorded.action is None:
         return ""
-    if recorded.action == "execute":  # it does not wait for the end; only --cancel records one
-        return f"  execute, {'cancelled' if recorded.outcome else 'started'}"
+    if recorded.action == "execute":  # it does not wait for the end; --cancel, or an `apply` of its plan, records one
+        return f"  execute, {'cancelled' if recorded.outcome == 'stopped' else recorded.outcome or 'started'}"
     action = f"{recorded.action} of {recorded.undoes}" if recorded.undoes else recorded.action
     return f"  {action}, {recorded.outcome or 'not finished'}"
 

@@ -4,8 +4,9 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
-from kcli.errors import few_lines, few_of
-from kcli.reassignments.model import ReplicaMove, Replicas
+from kcli.errors import few_of
+from kcli.reassignments.model import ReplicaMove
+from kcli.reassignments.plan.reconcile import Wait
 from kcli.reassignments.render_preview import amount_to_copy
 from kcli.text.tables import table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
@@ -44,15 +45,6 @@ def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
         for row in rows[:MAX_ROWS]
     ]
     return "\n".join([summary, "", *table_lines(("PARTITION", "FROM", "TO", "COPY"), cells), *_more(rows), ""])
-
-
-def conflicts(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> str:
-    """The message for partitions that move elsewhere, each with its planned replicas and its actual destination."""
-    lines = [
-        f"{topic}-{partition} is moving to {_ids(destination)}, not to {_ids(target)}"
-        for (topic, partition), target, destination in rows
-    ]
-    return "\n".join(["Another reassignment conflicts with this plan", *few_lines(lines, MAX_ROWS)])
 
 
 def _more(rows: Sequence[object]) -> list[str]:
@@ -126,42 +118,57 @@ def throttle_adopted(rate: int | None, *, was_auto: bool) -> str:
     return f"The throttle has been {change} from elsewhere{', and is no longer adjusted' if was_auto else ''}."
 
 
-def stopped_for_others(
-    under_replicated: Sequence[TopicPartition], cancelled: Sequence[TopicPartition], dead: Sequence[int]
-) -> list[str]:
-    """Why the run stopped, and what was cancelled. `dead` are the brokers that have died since the run began."""
+def stopped_for_others(under_replicated: Sequence[TopicPartition], dead: Sequence[int]) -> str:
+    """Why the run stops. `dead` are the brokers that have died since it began."""
     cause = ""
     if dead:
         brokers = f"broker {dead[0]} is" if len(dead) == 1 else f"brokers {', '.join(map(str, dead))} are"
         cause = f"{brokers} not alive any more; "
-    return [
-        f"Stopped: {cause}under-replicated outside the plan: {names(under_replicated)}.",
-        f"Cancelled the moves in progress: {names(cancelled)}." if cancelled else "No moves were in progress.",
-    ]
+    return f"Stopped: {cause}under-replicated outside the plan: {names(under_replicated)}."
 
 
-def stopped_for_offline_broker(cancelled: Sequence[TopicPartition], timeout_ms: int) -> list[str]:
-    lines = [f"Stopped: a broker that these moves wait for has been offline for {format_duration(timeout_ms // 1000)}."]
-    return [*lines, f"Cancelled the moves in progress: {names(cancelled)}."] if cancelled else lines
+def waiting(wait: Wait, keys: Sequence[TopicPartition]) -> str:
+    return f"Waiting for {wait.subject}: {names(sorted(keys))}. The limit is {format_duration(wait.limit_ms // 1000)}."
 
 
-def waiting(offline_brokers: Mapping[TopicPartition, Replicas]) -> list[str]:
-    """A line for each offline broker, with the partitions that wait for it."""
-    keys: dict[int, list[TopicPartition]] = {}
-    for key in sorted(offline_brokers):
-        for broker in offline_brokers[key]:
-            keys.setdefault(broker, []).append(key)
-    return [f"Waiting for broker {broker}, which is not alive: {names(keys[broker])}." for broker in sorted(keys)]
+def retrying(message: str, limit_ms: int) -> str:
+    return f"Waiting for the cluster, for up to {format_duration(limit_ms // 1000)}: {message}"
 
 
-def interrupted(moving: Sequence[TopicPartition], *, throttled: bool) -> list[str]:
+def overflow(key: TopicPartition, full_disk: str) -> str:
+    return f"{names([key])} does not fit any more: {full_disk}."
+
+
+def unmeasured(brokers: Sequence[int]) -> str:
+    return f"Warning: the cluster does not report the free space of broker {few_of(brokers)}, so it is not checked."
+
+
+def halted(moving: Sequence[TopicPartition], *, is_interrupt: bool, throttled: bool) -> str:
+    """What a run leaves that has not reached its end."""
+    start = "Interrupted. " if is_interrupt else ""
     if not moving:
-        return ["Interrupted. Nothing of the plan is moving."]
-    return [f"Interrupted. Still moving{', now without a throttle' if throttled else ''}: {names(moving)}."]
+        return f"{start}Nothing of the plan is moving."
+    return f"{start}Still moving{', with the throttle' if throttled else ''}: {names(moving)}."
+
+
+def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[tuple[str, str]]:
+    """Each reason, with the names of its partitions."""
+    keys: dict[str, list[TopicPartition]] = {}
+    for key in sorted(reasons):
+        keys.setdefault(reasons[key], []).append(key)
+    return [(reason, names(keys[reason])) for reason in keys]
+
+
+def skipped_partitions(reasons: Mapping[TopicPartition, str]) -> list[str]:
+    return [f"Skipped {partitions}: {reason}." for reason, partitions in _by_reason(reasons)]
+
+
+def not_elected(reasons: Mapping[TopicPartition, str]) -> list[str]:
+    return [f"The leaders of {partitions} are left as they are: {reason}" for reason, partitions in _by_reason(reasons)]
 
 
 def failures(reasons: Mapping[TopicPartition, str]) -> tuple[str, ...]:
-    return tuple(f"{topic}-{partition}: {reasons[topic, partition]}" for topic, partition in sorted(reasons))
+    return tuple(f"{partitions}: {reason}" for reason, partitions in _by_reason(reasons))
 
 
 def done(partitions: int, elected: int, *, throttles_cleared: bool) -> str:

@@ -1,21 +1,25 @@
-"""Set the throttles of a reassignment, and clear those that are left. Throttles that cannot be cleared are named."""
+"""Read, set, restore and clear replication throttles. Who owns which is decided in plan/throttle_claims.py."""
 
-from collections.abc import Collection
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
+from kcli.brokers.offered import NOT_OFFERED, is_not_offered
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource
-from kcli.client.model.moves import LeftoverThrottles, ReassignmentPlan
+from kcli.client.model import ConfigResource, Setting, SettingChange, TopicPartition
+from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.printing import print_safely
-from kcli.errors import Failure
-from kcli.reassignments import render
+from kcli.errors import Failure, Refused, Unreachable
+from kcli.reassignments import journal, render
+from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.output import print_text
-from kcli.reassignments.plan import throttles
+from kcli.reassignments.plan import throttle_claims, throttles
 from kcli.reassignments.plan.copies import Copy, joint_throttle_warnings
 from kcli.reassignments.plan.partition_status import leaders_by_partition
-from kcli.reassignments.plan.throttles import Routes
-from kcli.reassignments.queries import change_settings
+from kcli.reassignments.plan.throttle_claims import NO_CLAIMS, Claims, ConfigChanges
+from kcli.reassignments.plan.throttles import Routes, ThrottleConfigs
+from kcli.reassignments.queries import QUERY_TIMEOUT_MS, change_settings, is_transient
 from kcli.reassignments.rates import current_write_rates
 from kcli.report import Report
 from kcli.text.quantities import parse_rate
@@ -34,35 +38,84 @@ def parse_rate_option(option: str, text: str) -> int:
         raise Failure(message, RATE_ADVICE) from error
 
 
-def set_rates(
-    admin: Admin, brokers: Collection[int], bytes_per_s: int, alive: Collection[int], *, log_dirs: bool = False
-) -> frozenset[int]:
-    """Limit what these brokers send and receive for throttled replicas. Returns those that have the limit now.
-
-    log_dirs  whether the limit also applies to what they copy between their log directories
-    Each broker stores this setting itself, so a dead broker gets none, which is reported; it copies nothing, either.
-    """
-    changes = {
-        int(resource.name): (resource, settings)
-        for resource, settings in throttles.broker_throttles(brokers, bytes_per_s, log_dirs=log_dirs).items()
-    }
-    responses = admin.incremental_alter_configs(dict(changes[broker] for broker in changes.keys() & {*alive}))
-    throttled = set[int]()
-    for broker, (resource, _) in changes.items():
-        refused = responses.get(resource)
-        if resource in responses and refused is None:
-            throttled.add(broker)
-        elif refused is None or refused.code == ErrorCode.NETWORK_EXCEPTION:
-            print_safely(f"Broker {broker} is not alive, and gets no throttle.", err=True)
-        else:
-            raise refused
-    return frozenset(throttled)
+def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> tuple[ThrottleConfigs, set[int]]:
+    """The throttles that this user may read, and the brokers that did not answer. A deleted topic has no throttle."""
+    settings = _describe(admin, brokers, topics)
+    silent = set[int]()
+    for resource, refusal in settings.items():
+        if isinstance(refusal, Refused) and refusal.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+            settings[resource] = ()
+        elif isinstance(refusal, Refused) and is_transient(refusal):
+            if resource.kind == "topic":
+                raise refusal
+            silent.add(int(resource.name))
+    return throttles.throttle_configs(settings), silent
 
 
-def query_rates(admin: Admin, brokers: Collection[int]) -> dict[int, int | None]:
-    """The throttle of each broker in bytes per second; None if it has none. One that does not answer is absent."""
+def _describe(
+    admin: Admin, brokers: Collection[int], topics: Collection[str]
+) -> dict[ConfigResource, tuple[Setting, ...] | Refused]:
     resources = [ConfigResource("broker", str(broker)) for broker in sorted(brokers)]
-    return throttles.broker_rates(admin.describe_configs(resources, throttles.RATE_SETTINGS)) if resources else {}
+    resources += [ConfigResource("topic", topic) for topic in sorted(topics)]
+    if not resources:
+        return {}
+    try:
+        with admin.within(QUERY_TIMEOUT_MS):
+            return dict(admin.describe_configs(resources, [*throttles.BROKER_SETTINGS, *throttles.TOPIC_SETTINGS]))
+    except Refused as refusal:
+        return dict.fromkeys(resources, refusal)
+
+
+def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[int]) -> None:
+    """Raise the reason why these throttles are unknown: they cannot be set if they could not be restored.
+
+    A broker that is not alive copies nothing, and needs none.
+    """
+    brokers, topics = throttle_claims.places(keys)
+    live_brokers = {*brokers} & {*alive}
+    for settings in _describe(admin, live_brokers, topics).values():
+        if isinstance(settings, Refused):
+            raise settings if is_transient(settings) else rejected_throttle(admin, settings)
+    if live_brokers or topics:
+        raise Refused(ErrorCode.REQUEST_TIMED_OUT, "The present throttles could not be read.")
+
+
+def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Refused]:
+    """Returns the changes that have failed. One that fails does not stop the others; a deleted topic needs none."""
+    by_resource = defaultdict[ConfigResource, list[SettingChange]](list)
+    for key, change in changes.items():
+        by_resource[ConfigResource(key.kind, key.name)].append(change)
+    try:
+        responses = admin.incremental_alter_configs(by_resource) if changes else {}
+    except Refused as refusal:
+        responses = dict.fromkeys(by_resource, refusal)
+    return {
+        key: response
+        for key in changes
+        if (response := responses[ConfigResource(key.kind, key.name)])
+        and response.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    }
+
+
+def rejected_throttle(admin: Admin, refusal: Refused) -> Failure:
+    if refusal.code in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG) or is_not_offered(admin, refusal):
+        return Failure(f"This cluster takes no throttle: {refusal.message}", "Repeat the command without --throttle.")
+    return refusal
+
+
+def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collection[int]) -> frozenset[int]:
+    """Set these throttles. Returns the brokers that have theirs now. Raises Failure.
+
+    Each broker stores its rates itself, so a dead broker gets none, which is reported; it copies nothing, either.
+    """
+    brokers = {*throttle_claims.places(values).brokers}
+    reachable = {key: value for key, value in values.items() if key.kind == "topic" or int(key.name) in alive}
+    refusals = change_throttles(admin, {key: SettingChange(key.config, value) for key, value in reachable.items()})
+    for refusal in refusals.values():
+        raise refusal if is_transient(refusal) else rejected_throttle(admin, refusal)
+    for broker in sorted(brokers - {*alive}):
+        print_safely(f"Broker {broker} is not alive, and gets no throttle.", err=True)
+    return frozenset(brokers & {*alive})
 
 
 def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
@@ -81,10 +134,30 @@ def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
 
 
 class ClearedThrottles(NamedTuple):
-    """Where throttles were cleared, and a line for each throttle that could not be cleared."""
+    """Where throttles were cleared.
+
+    remaining          a line for each throttle that could not be cleared
+    notes              a line about those that stay because moves need them
+    claims             the claims of both kinds
+    transient_failure  one of the reasons, if trying again may help
+    """
 
     places: LeftoverThrottles = NOWHERE
     remaining: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+    claims: Claims = NO_CLAIMS
+    transient_failure: Failure | None = None
+
+    def together_with(self, other: "ClearedThrottles") -> "ClearedThrottles":
+        brokers = tuple(sorted({*self.places.brokers, *other.places.brokers}))
+        topics = tuple(sorted({*self.places.topics, *other.places.topics}))
+        return ClearedThrottles(
+            LeftoverThrottles(brokers, topics),
+            remaining=tuple(dict.fromkeys((*self.remaining, *other.remaining))),
+            notes=tuple(dict.fromkeys((*self.notes, *other.notes))),
+            claims={**self.claims, **other.claims},
+            transient_failure=self.transient_failure or other.transient_failure,
+        )
 
     @property
     def data(self) -> dict[str, object] | None:
@@ -101,7 +174,8 @@ def clear_throttles(
     controllers  whether `admin` is connected to controllers. They list no brokers, but change the settings of any,
                  alive or not: those of the plan, and `replicas`, from which its partitions were to move
     """
-    reachable = {node.id for node in admin.describe_cluster(controllers=controllers).brokers}
+    cluster = admin.describe_cluster(controllers=controllers)
+    reachable = {node.id for node in cluster.brokers}
     brokers = reachable | {broker for target in plan.targets for broker in target.replicas}
     if controllers:
         brokers = reachable = brokers | {*replicas}
@@ -116,24 +190,60 @@ def clear_throttles(
     change_settings(admin, throttles.clear_throttles((), topics)[1])
     for broker in sorted((brokers | throttled) - reachable):  # its settings will be in force again when it is back
         print_safely(render.throttle_of_dead_broker(broker, _unthrottle_command()), err=True)
-    return cleared._replace(places=LeftoverThrottles(cleared.places.brokers, tuple(topics)))
+    places = LeftoverThrottles(cleared.places.brokers, tuple(topics))
+    drop_claims(cluster.id, places)
+    return cleared._replace(places=places)
 
 
-def clear_throttles_silently(
-    admin: Admin, plan: ReassignmentPlan, throttled: Collection[int] | None
-) -> ClearedThrottles:
-    """Clear the throttles of the live brokers and of the plan's topics.
-
-    throttled  the brokers that have got a throttle; None: unknown, so that the settings are searched for throttles
-    """
-    plan_topics = {target.topic for target in plan.targets}
-    if throttled is None:
-        leftover = find_throttles(admin)
-        return _clear(admin, leftover.brokers, sorted(plan_topics & {*leftover.topics}))
+def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]) -> ClearedThrottles:
+    """Restore the throttles that were claimed for these partitions, as far as no move needs them. Raises Failure."""
+    moves = admin.list_partition_reassignments()
     alive = {broker.id for broker in admin.describe_cluster().brokers}
-    cleared = _clear(admin, alive, sorted(plan_topics & {topic.name for topic in admin.list_topics()}))
-    dead = [uncleared_throttle(f"broker {broker}", "it is not alive") for broker in sorted({*throttled} - alive)]
-    return cleared._replace(remaining=(*cleared.remaining, *dead))
+    claimed = throttle_claims.places(claims)
+    brokers = {*claimed.brokers, *(broker for move in moves for broker in move.replicas)} & alive
+    configs, silent = read_throttles(admin, brokers, {*claimed.topics, *(move.topic for move in moves)})
+    has_directory_rate = any(key.config == throttles.DIRECTORY_RATE for key in claims)
+    relocating = {broker for _, _, broker in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
+    changes, in_use = throttle_claims.release_claims(claims, partitions, configs, moves, relocating)
+    failures: dict[ConfigKey, Failure] = {**change_throttles(admin, changes)}
+    for key in claims.keys() - configs.keys():
+        is_broker = key.kind == "broker"
+        if is_broker and int(key.name) in silent:
+            failures[key] = Unreachable("it does not answer")
+        else:
+            failures[key] = Failure(
+                "it is not alive" if is_broker and int(key.name) not in alive else "it cannot be read"
+            )
+    command = _unthrottle_command("--leftovers")
+    reasons = {f"{key.kind} {key.name}": failures[key].message for key in sorted(failures)}
+    needed = in_use.keys() - failures.keys()
+    return ClearedThrottles(
+        places=throttle_claims.places(changes.keys() - failures.keys() - needed),
+        remaining=tuple(render.uncleared_throttle(place, reason, command) for place, reason in reasons.items()),
+        notes=(render.throttle_in_use(throttle_claims.places(needed), command),) if needed else (),
+        claims={key: claims[key] for key in in_use.keys() | failures.keys()},
+        transient_failure=next(filter(is_transient, failures.values()), None),
+    )
+
+
+def release_entries(admin: Admin, entries: Iterable[RecordedReassignment]) -> ClearedThrottles:
+    """Release the claims that these entries still hold. The newest comes first, as it may have replaced the others."""
+    total = ClearedThrottles()
+    for entry in entries:
+        if entry.claims:
+            cleared = release(admin, entry.claims, {target.key for target in entry.plan})
+            journal.record_claims(entry.id, cleared.claims)
+            total = total.together_with(cleared)
+    return total
+
+
+def drop_claims(cluster_id: str | None, places: LeftoverThrottles) -> None:
+    """Record that all throttles of these places were cleared on request, so that no former value returns."""
+    cleared = {*(("broker", str(broker)) for broker in places.brokers), *(("topic", name) for name in places.topics)}
+    for entry in journal.recent_entries(cluster_id):
+        claims = {key: claim for key, claim in entry.claims.items() if key[:2] not in cleared}
+        if len(claims) < len(entry.claims):
+            journal.record_claims(entry.id, claims)
 
 
 def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> ClearedThrottles:
@@ -145,21 +255,19 @@ def _clear(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> C
         tuple(int(resource.name) for resource in of_brokers if resource not in refused),
         tuple(resource.name for resource in of_topics if resource not in refused),
     )
+    # A service that takes no throttles also rejects their deletion.
     remaining = [
-        uncleared_throttle(f"{resource.kind} {resource.name}", refusal.message) for resource, refusal in refused.items()
+        render.uncleared_throttle(f"{resource.kind} {resource.name}", refusal.message, _unthrottle_command())
+        for resource, refusal in refused.items()
+        if refusal.code not in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG)
     ]
     return ClearedThrottles(places, tuple(remaining))
 
 
-def uncleared_throttle(place: str, reason: str) -> str:
-    """A line about a throttle that could not be cleared, with the command that clears it later."""
-    return render.uncleared_throttle(place, reason, _unthrottle_command())
-
-
-def _unthrottle_command() -> str:
+def _unthrottle_command(*options: str) -> str:
     if "--bootstrap-controller" in suggestions.cluster_options():
         return "kcli reassign unthrottle --bootstrap-server HOST:PORT"
-    return suggestions.suggest_command("reassign", "unthrottle")
+    return suggestions.suggest_command("reassign", "unthrottle", *options)
 
 
 def find_throttles(admin: Admin) -> LeftoverThrottles:
@@ -168,6 +276,11 @@ def find_throttles(admin: Admin) -> LeftoverThrottles:
     topics = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
     of_topics = admin.describe_configs(topics, throttles.TOPIC_SETTINGS) if topics else {}
     return throttles.find_leftover({**of_topics, **admin.describe_configs(brokers, throttles.BROKER_SETTINGS)})
+
+
+def listed_brokers(admin: Admin) -> set[int]:
+    """The brokers in the lists of throttled replicas, of all topics."""
+    return throttles.throttled_brokers(_describe(admin, (), [topic.name for topic in admin.list_topics()]))
 
 
 def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> None:
@@ -193,11 +306,33 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
         )
     leftover = find_throttles(admin)
     if dry_run:
-        places = [*(f"broker {broker}" for broker in leftover.brokers), *(f"topic {name}" for name in leftover.topics)]
-        return dry_runs.report(f"clear the throttle of {place}" for place in places)
+        return dry_runs.report(render.planned_releases(leftover))
     cleared = _clear(admin, leftover.brokers, leftover.topics)
+    drop_claims(admin.cluster_id(), cleared.places)
     for broker in admin.describe_cluster(fenced=True).brokers:
         if broker.fenced:
             print_safely(render.throttle_of_dead_broker(broker.id, _unthrottle_command()), err=True)
+    return _unthrottle_report(cleared)
+
+
+def unthrottle_leftovers(admin: Admin, *, dry_run: bool) -> Report:
+    """Restore the throttles that runs of this journal have left behind."""
+    entries = journal.recent_entries(admin.cluster_id())
+    if dry_run:
+        claimed = throttle_claims.places([key for entry in entries for key in entry.claims])
+        configs, _ = read_throttles(admin, *claimed)
+        return dry_runs.report(
+            render.planned_releases(throttle_claims.places(throttle_claims.left_behind(entries, configs)))
+        )
+    cleared = release_entries(admin, entries)
+    report = _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *cleared.notes)))
+    return (
+        report
+        if cleared.data
+        else report._replace(text="" if report.failures else "kcli has left no throttle behind.\n")
+    )
+
+
+def _unthrottle_report(cleared: ClearedThrottles) -> Report:
     data = {"action": "unthrottle", "brokers": list(cleared.places.brokers), "topics": list(cleared.places.topics)}
     return Report("" if cleared.remaining else render.unthrottled(cleared.places), data, cleared.remaining)

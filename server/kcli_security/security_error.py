@@ -7,3 +7,7 @@ class SecurityError(ValueError):
     def __init__(self, message: str, advice: str | None = None) -> None:
         super().__init__(message)
         self.message, self.advice = message, advice
+
+
+class ProviderUnavailable(SecurityError):
+    """A server that issues credentials does not answer, or has an internal problem. Trying again later may help."""

@@ -13,7 +13,7 @@ from urllib.parse import urlencode, urlsplit
 from urllib.request import Request
 
 from kcli_security import http_exchange, tls, web_token
-from kcli_security.security_error import SecurityError
+from kcli_security.security_error import ProviderUnavailable, SecurityError
 
 TIMEOUT_S = 10.0
 FINAL = frozenset((*range(400, 408), *range(409, 416), 501, 505))  # after other errors the request is repeated
@@ -70,7 +70,7 @@ class TokenEndpoint(NamedTuple):
                         f"refused the request: {_reason(response)}", "Check the client id, its secret and the scope."
                     )
             if time.monotonic() + pause_s > last_s:
-                raise self._error(problem, advice)
+                raise ProviderUnavailable(f"The token endpoint {self.url} {problem}", advice)
             time.sleep(pause_s)
             pause_s *= 2
 

@@ -17,7 +17,7 @@ from urllib.parse import quote_plus, urlsplit
 from urllib.request import url2pathname
 
 from kcli_security import assertions
-from kcli_security.security_error import SecurityError
+from kcli_security.security_error import ProviderUnavailable, SecurityError
 from kcli_security.setting_values import file_text, number
 from kcli_security.token_endpoint import TIMEOUT_S, Token, TokenEndpoint, parse_token, scheme
 
@@ -31,6 +31,8 @@ KAFKAS = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackH
 JWT_BEARER = "urn:ietf:params:oauth:grant-type:jwt-bearer"
 CLIENT_ASSERTION = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 USED_LIFETIME = 0.8
+RENEWAL_RETRY_S = 10.0
+MIN_REMAINING_S = 2.0  # of a token that is still sent: the broker has to check it before it expires
 UNSECURED_S = 3600
 _REGION = re.compile(r"\.([a-z]{2}(?:-[a-z]+)+-\d)\.amazonaws\.com")
 _CLAIM = re.compile(r"unsecuredLogin(String|Number|List)Claim_(.+)")
@@ -55,7 +57,15 @@ class TokenCache:
         with self._lock:
             token, until_s = self._tokens.get(key, (None, 0.0))
             if token is None or time.monotonic() >= until_s:
-                token = token_source(settings, options)()
+                try:
+                    token = token_source(settings, options)()
+                except ProviderUnavailable:
+                    # As in Kafka's client, a token is used until it expires, and its renewal is tried again.
+                    remaining_s = (token.ends_s or 0) - time.time_ns() / 1e9 - MIN_REMAINING_S if token else 0
+                    if token is None or remaining_s <= 0:
+                        raise
+                    self._tokens[key] = token, time.monotonic() + min(RENEWAL_RETRY_S, remaining_s)
+                    return token.text
                 lifetime_s = token.ends_s - time.time_ns() / 1e9 if token.ends_s else 0
                 self._tokens[key] = token, time.monotonic() + lifetime_s * USED_LIFETIME
             return token.text

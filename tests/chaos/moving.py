@@ -154,7 +154,10 @@ def applied(folder: Path, seed: int) -> int:
                     during_a_move(process)
                 until(lambda: _receivers(cluster) is not None and process.poll() is not None, END_S, "the end of a run")
             with admin_of(cluster) as admin:
-                until(lambda: find_throttles(admin) == NOWHERE, ASK_MS / 1000, "no throttle to be left")
+                if process.returncode == 0:
+                    until(lambda: find_throttles(admin) == NOWHERE, ASK_MS / 1000, "no throttle to be left")
+                else:
+                    assert find_throttles(admin) != NOWHERE or not admin.list_partition_reassignments()
             return process.returncode
 
         def kill_and_start(_: object) -> None:

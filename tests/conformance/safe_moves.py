@@ -91,8 +91,8 @@ def emptied(cluster: Moved) -> None:
         said, code = _output_and_code(client.wait(WAIT_S))
     assert code == 130, said
     assert "Resume with: kcli reassign apply plan.json --bootstrap-server" in said
-    told, _ = cluster.part("unthrottle", "--force")
-    assert told == "No throttle is set.\n"
+    assert "Still moving, with the throttle: orders-" in said, said
+    assert "Would clear the throttle of topic orders." in cluster.part("unthrottle", "--force", "--dry-run")[0]
 
     told, code = cluster.part("apply", "plan.json", "--batch-size", "2", "--throttle", FAST, *LOOK)
     assert (code, "4 partitions are where the plan wants them." in told) == (0, True), told

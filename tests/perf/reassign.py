@@ -15,11 +15,14 @@ from random import Random
 from time import perf_counter
 
 from kcli.client.model import Broker as Known
+from kcli.client.model import Partition
 from kcli.client.model.moves import TargetReplicas
 from kcli.commands.reassign_partitions.plan.equal_counts import balance, balance_leaders
 from kcli.reassignments.model import Moves, ReplicaLayout
-from kcli.reassignments.plan.next_batch import ClusterState, Pace, RunState, decide
+from kcli.reassignments.plan.controller_rules import Controller, Release
+from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.preview import preview
+from kcli.reassignments.plan.reconcile import Goal, RunState, decide
 from kcli.reassignments.plan.replica_placement import drain, set_replication_factor
 from tests.perf.bench import Bench, Row, in_turn, processes
 from tests.perf.measures import process
@@ -58,8 +61,10 @@ def planning(bench: Bench) -> Iterator[Row]:
         yield Row(f"plan 10,000 partitions, balance, {name}", "s", (seconds, ()))
     moves = balance(before)
     targets = tuple(TargetReplicas(*key, row) for key, row in sorted(moves.items()))
-    cluster = ClusterState(before.partitions)
-    seconds = [_timed(lambda: decide(RunState(targets, before.sizes), cluster, Pace(), 0)) for _ in range(bench.rounds)]
+    partitions = {key: Partition(key[1], row[0], row, row) for key, row in before.partitions.items()}
+    cluster = Observation(Controller(Release.KRAFT_4_4, before.brokers), partitions, {}, {}, {}, {})
+    goal, state = Goal(before.partitions), RunState(targets, sizes=before.sizes)
+    seconds = [_timed(lambda: decide(goal, state, cluster, 0)) for _ in range(bench.rounds)]
     yield Row(f"apply decides after a look, plan of {len(moves):,}", "s", (seconds, ()))
 
 

@@ -7,6 +7,7 @@ disk that the metadata gives to others. In half of the worlds what moves is thro
 """
 
 import asyncio
+import contextlib
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
@@ -191,11 +192,23 @@ class World(replicated_world.World):
             async with asyncio.timeout(HEAL_S):
                 while True:
                     await asyncio.sleep(0.05)
-                    if self.nodes.leader() is not None and not self._moving(self.image):
+                    if self.nodes.leader() is None:
+                        continue
+                    if not self._moving(self.image):
                         break
+                    await self._cancel_endless_moves()
         except TimeoutError:
             raise AssertionError("\n".join(self._moving(self.image))) from None
         await super()._in_sync()
+
+    async def _cancel_endless_moves(self) -> None:
+        """As in Apache Kafka, a second reassignment can leave a replica both added and removed."""
+        for topic, index, partition in [*self.image.all_partitions()]:
+            if {*partition.adding_replicas} & {*partition.removing_replicas}:
+                client = self.nodes.client(self.rng.choice(self.nodes.brokers))
+                with contextlib.suppress(Broken):
+                    await self._ask(client, Place(topic.name, index), None)
+                client.disconnect()
 
     async def _judge(self) -> None:
         await super()._judge()

@@ -1,4 +1,4 @@
-"""The decisions of `kcli reassign apply` move throttled replicas of simulated brokers, of which one crashes."""
+"""The loop of `kcli reassign apply` on simulated brokers with small disks. kcli is killed, and a broker crashes."""
 
 import asyncio
 from collections import Counter
@@ -6,106 +6,147 @@ from random import Random
 
 import pytest
 
-from kcli.client.model import Partition, Reassignment, Topic
-from kcli.client.model.moves import TargetReplicas
-from kcli.reassignments.plan import next_batch
-from kcli.reassignments.plan.copies import SMALL_BYTES
-from kcli.reassignments.plan.next_batch import Pace, RunState
+from kcli.client.model import ConfigResource, NewTopic, SettingChange
+from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
+from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.plan.next_batch import Pace
 from kcli.reassignments.plan.throttles import FOLLOWER_RATE, FOLLOWERS
-from kcli_protocol.ids import NO_LEADER
-from kcli_protocol.messages import alter_partition_reassignments as alter
-from kcli_protocol.messages import create_topics, produce
+from kcli.reassignments.throttles import read_throttles
+from kcli_protocol.messages import produce
 from kcli_protocol.records import batch, build
-from tests.sim.client import CREATE_TOPICS, PRODUCE
+from tests.sim.admin import SimAdmin, without_threads
+from tests.sim.client import PRODUCE
 from tests.sim.doors import BIRTH_MS
-from tests.sim.loop import simulate
-from tests.sim.nodes import SimNodes
-from tests.sim.reassign_world import ALTER_REASSIGNMENTS
+from tests.sim.loop import SimLoop
+from tests.sim.nodes import DATA, SimNodes
+from tests.support.operator import Operator
+from tests.support.thorough import seeds
 
 BROKERS, TOPIC, PARTITIONS = (1, 2, 3, 4), "t", 6
-# Broker 1 takes the requests, and never crashes.
-STEADY = BROKERS[0]
-RECORDS = build.build([batch.Record(0, BIRTH_MS, None, bytes(20_000))])
-PACE = Pace(moves_per_broker=1, abort=False)
-MAX_LOOKS = 300
+PARTITION_BYTES, BATCH_BYTES = 200_000, 20_000
+RECORDS = build.build([batch.Record(0, BIRTH_MS, None, bytes(BATCH_BYTES))])
+MAX_DISK, THROTTLE = 0.9, 60_000
+OPTIONS = ApplyOptions(Pace(batch_size=3, abort=False, broker_timeout_ms=40_000), THROTTLE, disk_limit=MAX_DISK)
+CONFIGS = {"log.segment.delete.delay.ms": "3000", "replica.fetch.max.bytes": "30000"}
+MAX_ROUNDS = 300
 
 
-async def call(nodes, broker, api_key, request):
-    client = nodes.client(broker)
-    client.use_newest(api_key)
-    try:
-        return await client.call(api_key, request)
-    finally:
+class Cluster:
+    """Four brokers. Each disk has room for one more replica than it has before or after the plan."""
+
+    def __init__(self, loop, rng, before, after):
+        self.loop = loop
+        self.nodes = loop.run_until_complete(self._start(rng))
+        self.admin = SimAdmin(loop, self.nodes)
+        assignment = tuple(target.replicas for target in before)
+        self.admin.create_topics([NewTopic(TOPIC, assignment=assignment)])
+        self.wait(1)
+        for target in before:
+            loop.run_until_complete(self._fill(target))
+        counts = [Counter(broker for target in layout for broker in target.replicas) for layout in (before, after)]
+        for broker in BROKERS:
+            most = max(count[broker] for count in counts) + 1.5
+            self.nodes.nodes[broker].disk.volume(DATA, int(most * PARTITION_BYTES / MAX_DISK))
+
+    async def _start(self, rng):
+        nodes = SimNodes(rng, controllers=1, brokers=len(BROKERS), properties=CONFIGS)
+        await nodes.up()
+        return nodes
+
+    async def _fill(self, target):
+        client = self.nodes.client(target.replicas[0])
+        client.use_newest(PRODUCE)
+        data = produce.TopicProduceData(
+            TOPIC, self.topic.topic_id, [produce.PartitionProduceData(target.partition, RECORDS)]
+        )
+        for _ in range(PARTITION_BYTES // BATCH_BYTES):
+            response = await client.call(PRODUCE, produce.ProduceRequest(None, -1, 5000, [data]))
+            assert response.responses[0].partition_responses[0].error_code == 0
         client.disconnect()
 
+    @property
+    def topic(self):
+        """The topic as the controller has it."""
+        return self.nodes[0].broker.image.topics[TOPIC]
 
-async def create_filled_topic(nodes, placement):
-    rows = [create_topics.CreatableReplicaAssignment(target.partition, [*target.replicas]) for target in placement]
-    topic = create_topics.CreatableTopic(TOPIC, -1, -1, rows, [create_topics.CreatableTopicConfig(FOLLOWERS, "*")])
-    await call(nodes, STEADY, CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], 5000))
-    await asyncio.sleep(1)
-    topic_id = nodes[0].broker.image.topics[TOPIC].topic_id
-    for target in placement:
-        data = produce.TopicProduceData(TOPIC, topic_id, [produce.PartitionProduceData(target.partition, RECORDS)])
-        response = await call(nodes, target.replicas[0], PRODUCE, produce.ProduceRequest(None, -1, 5000, [data]))
-        assert response.responses[0].partition_responses[0].error_code == 0
+    def wait(self, seconds):
+        """Let time pass, and check the disks ten times a second."""
+        for _ in range(10 * seconds):
+            self.loop.run_until_complete(asyncio.sleep(0.1))
+            for broker in BROKERS:
+                capacity, free = self.nodes.nodes[broker].disk.usage(DATA)
+                assert capacity - free <= MAX_DISK * capacity, f"the disk of broker {broker} is above the limit"
 
+    def in_loop(self, action, broker):
+        async def act():
+            action(broker)
 
-def observe(nodes):
-    rows = nodes[0].broker.image.topics[TOPIC].partitions
-    partitions = tuple(
-        Partition(index, None if row.leader == NO_LEADER else row.leader, row.replicas, row.isr)
-        for index, row in rows.items()
-    )
-    moves = [
-        Reassignment(TOPIC, index, row.replicas, row.adding_replicas, row.removing_replicas)
-        for index, row in rows.items()
-        if row.adding_replicas or row.removing_replicas
-    ]
-    return next_batch.cluster_state([Topic(TOPIC, "", partitions)], moves, ())
+        self.loop.run_until_complete(act())
 
+    def throttles(self):
+        alive = [broker for broker in BROKERS if self.nodes.nodes[broker].up.is_set()]
+        configs, _ = read_throttles(self.admin, alive, [TOPIC])
+        return {(key.name, key.config): value for key, value in configs.items() if value is not None}
 
-async def apply(nodes, targets, looks=MAX_LOOKS):
-    """Run a plan as a new process would, and return its last decision."""
-    state = RunState(targets, {target.key: SMALL_BYTES for target in targets})
-    for _ in range(looks):
-        cluster = observe(nodes)
-        decision = next_batch.decide(state, cluster, PACE, int(asyncio.get_running_loop().time() * 1000))
-        receivers = Counter(
-            broker
-            for key, replicas in cluster.destinations.items()
-            for broker in {*replicas} - {*cluster.replicas[key]}
-        )
-        assert max(receivers.values(), default=0) <= PACE.moves_per_broker
-        if decision.finished:
-            break
-        rows = [alter.ReassignablePartition(target.partition, [*target.replicas]) for target in decision.submit]
-        if rows:
-            request = alter.AlterPartitionReassignmentsRequest(5000, topics=[alter.ReassignableTopic(TOPIC, rows)])
-            await call(nodes, STEADY, ALTER_REASSIGNMENTS, request)
-        state = decision.state.after_submission([target.key for target in decision.submit], {})
-        await asyncio.sleep(1)
-    return decision
+    def play(self, operator, rounds=MAX_ROUNDS):
+        for _ in range(rounds):
+            is_finished = operator.step(int(self.loop.time() * 1000))
+            self.wait(1)
+            if is_finished:
+                return
+            self._check_throttles()
+        assert rounds < MAX_ROUNDS, "\n".join(operator.output)
+
+    def _check_throttles(self):
+        throttles = self.throttles()
+        for index, partition in self.topic.partitions.items():
+            for broker in partition.adding_replicas:
+                assert f"{index}:{broker}" in throttles[TOPIC, FOLLOWERS].split(",")
+                assert throttles.get((str(broker), FOLLOWER_RATE), str(THROTTLE)) == str(THROTTLE)
 
 
-@pytest.mark.parametrize("seed", range(2))
-def test_a_plan_is_interrupted_resumed_and_rolled_back_within_the_limit_of_each_broker(seed):
+@pytest.fixture
+def loop(seed):
+    loop = SimLoop(Random(seed))
+    with without_threads():
+        yield loop
+    failures = [*loop.failures]
+    loop.bury()
+    loop.close()
+    assert not failures
+
+
+@pytest.mark.parametrize("seed", seeds(2, thorough=30))
+def test_a_plan_is_resumed_and_rolled_back_within_the_disks_and_with_its_throttle(seed, loop, tmp_path):
     rng = Random(seed)
     orders = [rng.sample(BROKERS, 3) for _ in range(PARTITIONS)]
-    before = tuple(TargetReplicas(TOPIC, index, tuple(order[:2])) for index, order in enumerate(orders))
-    plan = tuple(TargetReplicas(TOPIC, index, tuple(order[1:])) for index, order in enumerate(orders))
+    before = tuple(TargetReplicas(TOPIC, index, tuple(order[:2]), ("any",) * 2) for index, order in enumerate(orders))
+    after = tuple(TargetReplicas(TOPIC, index, tuple(order[1:]), ("any",) * 2) for index, order in enumerate(orders))
+    cluster = Cluster(loop, rng, before, after)
+    cluster.admin.incremental_alter_configs({ConfigResource("broker", "2"): [SettingChange(FOLLOWER_RATE, "60000")]})
+    cluster.wait(1)
+    operator = Operator(cluster.admin, tmp_path)
 
-    async def main():
-        nodes = SimNodes(rng, controllers=1, brokers=len(BROKERS), properties={FOLLOWER_RATE: "10000"})
-        await nodes.up()
-        await create_filled_topic(nodes, before)
-        assert not (await apply(nodes, plan, looks=2)).finished
-        victim = rng.choice(BROKERS[1:])
-        nodes.crash(victim)
-        await apply(nodes, plan, looks=12)
-        nodes.launch(victim)
-        for targets in (plan, before):
-            assert len((await apply(nodes, targets)).done) == PARTITIONS
-            assert observe(nodes).replicas == {target.key: target.replicas for target in targets}
+    def replicas():
+        return [partition.replicas for _, partition in sorted(cluster.topic.partitions.items())]
 
-    simulate(main(), Random(seed))
+    operator.apply(ReassignmentPlan(after), OPTIONS)
+    cluster.play(operator, rounds=rng.randint(1, 4))
+    operator.kill()
+    operator.apply(ReassignmentPlan(after), OPTIONS._replace(throttle=-1))
+    victim = rng.choice(BROKERS)
+    cluster.in_loop(cluster.nodes.crash, victim)
+    cluster.play(operator, rounds=15)
+    cluster.in_loop(cluster.nodes.launch, victim)
+    cluster.wait(3)
+    if rng.random() < 0.5:
+        operator.kill()
+    else:
+        cluster.play(operator)
+        assert replicas() == [target.replicas for target in after], "\n".join(operator.output)
+        cluster.wait(4)
+    operator.roll_back(OPTIONS)
+    cluster.play(operator)
+    assert (operator.report.data["outcome"], replicas()) == ("done", [target.replicas for target in before])
+    assert cluster.throttles() == {("2", FOLLOWER_RATE): "60000"}
+    assert [entry.action for entry in operator.entries()] == ["rollback", "apply"]

@@ -207,9 +207,13 @@ class World(
                 continue
             settings = self.settings.setdefault(resource.name, {})
             for change in wanted:
-                settings.pop(change.name, None)
+                items = [item for item in settings.pop(change.name, "").split(",") if item]
                 if change.operation == "set" and change.value is not None:
                     settings[change.name] = change.value
+                elif change.operation == "append":
+                    settings[change.name] = ",".join(dict.fromkeys([*items, *change.value.split(",")]))
+                elif change.operation == "subtract":
+                    settings[change.name] = ",".join(item for item in items if item not in change.value.split(","))
         return {change: refused.get(change) for change in changes}
 
     def _unable(self, resource: ConfigResource) -> Refused | None:

@@ -144,13 +144,18 @@ class Moving:
         rows[key[1]] = rows[key[1]]._replace(replicas=replicas, isr=isr, leader=leader)
         self.topics[key[0]] = topic._replace(partitions=tuple(rows))
 
-    def describe_log_dirs(self, broker: int, *, remote: bool = False) -> tuple[LogDirectory, ...]:
+    def describe_log_dirs(self, broker: int, *, partitions=None, remote: bool = False) -> tuple[LogDirectory, ...]:
         self._called("describe_log_dirs")
         if broker not in self.brokers:
             raise Unreachable(f"Broker {broker} is not in the cluster, or not alive")
         if broker in self.mute:
             raise Unreachable(f"The broker at host{broker}:9092 did not answer DescribeLogDirs within 30 s")
-        return tuple(self._directory(broker, path) for path in self._disks(broker))
+        directories = tuple(self._directory(broker, path) for path in self._disks(broker))
+        if partitions is None:
+            return directories
+        return tuple(
+            row._replace(replicas=tuple(r for r in row.replicas if r[:2] in partitions)) for row in directories
+        )
 
     def _disks(self, broker: int) -> list[str]:
         return self.disks.get(broker, [f"/data/{broker}"])
@@ -187,6 +192,7 @@ class Moving:
             self.lag -= 1
             return Refused(REPLICA_NOT_AVAILABLE)
         if key[2] not in self.topics[key[0]].partitions[key[1]].replicas:
+            self.places[key] = path  # where the broker will create it
             return Refused(REPLICA_NOT_AVAILABLE)
         self.futures.pop(key, None)
         if self.places.get(key, self._disks(key[2])[0]) != path:

@@ -143,10 +143,13 @@ class Admin(Protocol):
     ) -> Mapping[TopicPartition, Refused | None]:
         """Move partitions, each to its list of replicas. None in its place cancels the reassignment in progress."""
 
-    def describe_log_dirs(self, broker: int, *, remote: bool = False) -> tuple[LogDirectory, ...]:
+    def describe_log_dirs(
+        self, broker: int, *, partitions: Collection[TopicPartition] | None = None, remote: bool = False
+    ) -> tuple[LogDirectory, ...]:
         """The log directories of one broker with their contents, from that broker. Raises Unreachable.
 
-        remote  also those that are URLs: Redpanda lists tiered partitions again, in the directory remote://BUCKET
+        partitions  the only replicas to list; None: all
+        remote      also those that are URLs: Redpanda lists tiered partitions again, in the directory remote://BUCKET
         """
 
     def alter_replica_log_dirs(

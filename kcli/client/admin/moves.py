@@ -115,10 +115,19 @@ def alter_partition_reassignments(
     return kafka.at_controller(targets, send, find_results=find_results)
 
 
-def describe_log_dirs(kafka: Routing, broker: int, *, remote: bool = False) -> tuple[LogDirectory, ...]:
-    from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsRequest, DescribeLogDirsResponse
+def describe_log_dirs(
+    kafka: Routing, broker: int, *, partitions: Collection[TopicPartition] | None = None, remote: bool = False
+) -> tuple[LogDirectory, ...]:
+    from kcli_protocol.messages.describe_log_dirs import (
+        DescribableLogDirTopic,
+        DescribeLogDirsRequest,
+        DescribeLogDirsResponse,
+    )
 
-    response: DescribeLogDirsResponse = kafka.request_from(broker, DescribeLogDirsRequest(None))
+    topics = None
+    if partitions is not None:
+        topics = [DescribableLogDirTopic(*row) for row in partitions_by_topic(partitions).items()]
+    response: DescribeLogDirsResponse = kafka.request_from(broker, DescribeLogDirsRequest(topics))
     response_values.raise_error(response)
     return tuple(
         LogDirectory(

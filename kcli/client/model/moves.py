@@ -75,6 +75,11 @@ class TargetReplicas(NamedTuple):
     def key(self) -> TopicPartition:
         return self.topic, self.partition
 
+    @property
+    def directories(self) -> dict[int, str]:
+        """The log directories that are named, by broker."""
+        return {broker: path for broker, path in zip(self.replicas, self.log_dirs, strict=False) if path != ANY}
+
 
 class ReassignmentPlan(NamedTuple):
     """The content of a reassignment file. Only kcli's own files have `cluster_id`, and the old replicas as `former`."""
@@ -84,6 +89,10 @@ class ReassignmentPlan(NamedTuple):
     former: Mapping[TopicPartition, tuple[int, ...]] = {}
     # What the plan drains is cordoned before anything moves.
     cordons: Cordons = NO_CORDONS
+    # The topics that the plan was made for; one with the same name and another id is left alone.
+    topic_ids: Mapping[str, str] = {}
+    # The --max-disk that the plan was made with, as a share.
+    max_disk: float | None = None
 
     @property
     def directories(self) -> dict["ReplicaKey", str]:
@@ -180,6 +189,29 @@ class LeftoverThrottles(NamedTuple):
     topics: tuple[str, ...]
 
 
+class ConfigKey(NamedTuple):
+    """A config of a broker or of a topic."""
+
+    kind: str
+    name: str
+    config: str
+
+
+class ThrottleClaim(NamedTuple):
+    """A throttle that a reassignment has changed. None stands for a config that is not set.
+
+    former    the value to restore
+    value     the value that was set; None for a list to which replicas are only added
+    previous  the value before that; a broker may show it for another moment, or may not have got the change
+    borrowed  the rate of another reassignment that was replaced; it applies again while that is in progress
+    """
+
+    former: str | None
+    value: str | None = None
+    previous: str | None = None
+    borrowed: str | None = None
+
+
 class RecordedReassignment(NamedTuple):
     """An entry of `kcli reassign history`, with the old replicas for a rollback.
 
@@ -203,6 +235,13 @@ class RecordedReassignment(NamedTuple):
     former_cordons: Cordons = NO_CORDONS
     # Whether it is a step in the run of a manifest, which has an entry of its own.
     of_manifest: bool = False
+    # None: the entry is from a version that did not store them.
+    topic_ids: Mapping[str, str] | None = None
+    # The --max-disk and --throttle for a run that resumes it; the latter is bytes per second, or "auto".
+    max_disk: float | None = None
+    throttle: int | str | None = None
+    # The throttles that it has changed, and not yet restored.
+    claims: Mapping[ConfigKey, ThrottleClaim] = {}
 
     @property
     def when(self) -> str:

@@ -16,7 +16,7 @@ from kcli.client.connection import Address
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.transport import request_trace
 from kcli.client.transport.deadlines import Deadline, receive, send
-from kcli.errors import Failure, HungUp, NotAuthenticated, Setup, Unreachable
+from kcli.errors import Failure, HungUp, LoginUnavailable, NotAuthenticated, Setup, Unreachable
 from kcli_protocol import api, frames
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.primitives import MAX_STRING_BYTES, Malformed
@@ -53,10 +53,12 @@ def open_session(address: Address, settings: Mapping[str, str], timeout_s: float
     if protocol == "PLAINTEXT":
         session = _session(protocol, address, settings, timeout_s)
     else:
-        from kcli_security.security_error import SecurityError  # as below
+        from kcli_security.security_error import ProviderUnavailable, SecurityError  # as below
 
         try:
             session = _session(protocol, address, settings, timeout_s)
+        except ProviderUnavailable as error:
+            raise LoginUnavailable(error.message, error.advice) from error
         except SecurityError as error:
             raise Setup(error.message, error.advice) from error
     session.socket.settimeout(timeout_s)

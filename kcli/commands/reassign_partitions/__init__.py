@@ -149,8 +149,9 @@ def command(admin: Admin, action: str, controllers: bool, request: ReassignReque
         return verify.list_reassignments(admin, controllers=controllers)
     plan, timeout_ms = read_plan(request.reassignment_json_file), _parse_timeout(request.timeout)
     if action == "verify":
-        keeps_throttles = request.preserve_throttles or request.dry_run
-        verify_options = verify.VerifyOptions(keeps_throttles, request.strict, request.wait, timeout_ms)
+        verify_options = verify.VerifyOptions(
+            request.preserve_throttles, request.strict, request.wait, timeout_ms, request.dry_run
+        )
         return verify.verify(admin, plan, verify_options)
     start_timeout_ms = TIMEOUT_MS if timeout_ms is None else timeout_ms
     if action == "cancel" and request.dry_run:

@@ -12,6 +12,7 @@ from kcli.reassignments import batches
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.options import with_apply_options
+from kcli.reassignments.plan.entries import plan_of
 from kcli.report import Report
 
 EXAMPLES = """
@@ -34,18 +35,15 @@ def apply(admin: Admin, file: str, apply_options: ApplyOptions, dry_run: bool, y
     """Carry out a plan and wait until it is done. To resume it after an interruption, repeat the command.
 
     PLAN is a file of --plan-file, or any file that --reassignment-json-file accepts, or the id of an entry of 'kcli
-    reassign history'. Throttles are cleared at the end, however it ends.
+    reassign history'. After an interruption the throttle stays while partitions move; 'stop' cancels them.
     """
     plan = _read_plan(file)
     title = None if plan.cluster_id else f"Apply {file}"
-    task = Task(("apply", file), before=plan.former, title=title, yes=yes, dry_run=dry_run)
+    task = Task(("apply", file), title=title, yes=yes, dry_run=dry_run)
     return batches.carry_out(admin, plan, apply_options, task)
 
 
 def _read_plan(name: str) -> ReassignmentPlan:
     """Read a file, or an entry of the journal."""
     entry = None if os.path.exists(name) else JOURNAL.get(name)
-    if entry is None:
-        return read_plan(name)
-    former = {target.key: target.replicas for target in entry.former}
-    return ReassignmentPlan(entry.plan, entry.cluster_id, former, entry.cordons)
+    return read_plan(name) if entry is None else plan_of(entry)

@@ -1,19 +1,22 @@
 """--cancel, kcli reassign stop: cancel the reassignments of a plan that are still in progress, or all."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable, Mapping
 
 import click
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
-from kcli.client.model.moves import ReassignmentPlan, ReplicaKey, TargetReplicas
+from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, options
-from kcli.reassignments import queries, render
+from kcli.errors import Failure
+from kcli.reassignments import queries, render, render_batches, stopping
 from kcli.reassignments.journal import record_cancellation
 from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
 from kcli.reassignments.output import print_text, with_kafka_errors
-from kcli.reassignments.plan.partition_status import log_dir_statuses
-from kcli.reassignments.throttles import clear_throttles
+from kcli.reassignments.plan.partition_status import log_dir_statuses, replicas_if_cancelled
+from kcli.reassignments.run import Run
+from kcli.reassignments.stop_requests import Stopped, StopRequests
+from kcli.reassignments.throttles import ClearedThrottles, clear_throttles
 from kcli.report import Report
 from kcli.text.units import count_of
 
@@ -115,34 +118,50 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     if not changes:
         lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
         return Report("No partition is moving.\n", {"action": "cancel", **lists, "clearedThrottles": None})
-    targets = tuple(
-        TargetReplicas(
-            move.topic, move.partition, tuple(broker for broker in move.replicas if broker not in move.adding)
-        )
-        for move in moves
-    )
-    lines = [f"  {render.name(target.key)} stays on {','.join(map(str, target.replicas))}" for target in targets]
+    lines = [
+        f"  {move.topic}-{move.partition} stays on {','.join(map(str, replicas_if_cancelled(move)))}" for move in moves
+    ]
     lines += [f"  {render.name(key[:2])} stays in {path} on broker {key[2]}" for key, path in relocating.items()]
     subject = confirmation.Subject(admin, {move.topic for move in moves} | {topic for topic, _, _ in relocating})
     confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
-    return _stop(admin, targets, relocating.keys())
+    stop = stopping.begin_stop(admin, moves, relocating)
+    with StopRequests() as stop_requests:
+        try:
+            stop.run.complete(stop_requests, stopping.INTERVAL_MS)
+        except Stopped as stopped:
+            raise Failure(
+                "Interrupted: partitions may still be moving", "Repeat the command.", stopped.exit_code
+            ) from None
+        return _stop_report(stop.run, stop.end(admin), moves, relocating)
 
 
-def _stop(admin: Admin, targets: tuple[TargetReplicas, ...], relocating: Collection[ReplicaKey]) -> Report:
-    """Cancel those of these moves that are still in progress, now that the user has answered."""
-    data: dict[str, object] = {"action": "cancel", "cancelled": [], "failed": [], "clearedThrottles": None}
-    error = ""
-    if targets:
-        moves = admin.list_partition_reassignments()
-        data, error = _cancel_reassignments(admin, ReassignmentPlan(targets), moves, controllers=False)
-    in_progress = log_dir_moves_in_progress(admin) if relocating else {}
-    present_directories = {key: path for key, path in in_progress.items() if key in relocating}
+def _stop_report(
+    run: Run, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
+) -> Report:
+    cancelled = run.cancelled & {(move.topic, move.partition) for move in moves}
+    present_directories = {replica: path for replica, path in relocating.items() if replica[:2] in run.cancelled}
+    refused = run.refused_cancellations
+    data = {
+        "action": "cancel",
+        "cancelled": [render.row_data(key) for key in sorted(cancelled)],
+        "failed": render.refusals_data(refused),
+        "logDirMoves": render.log_dir_moves_data(present_directories),
+        "clearedThrottles": cleared.data,
+    }
+    text = render.cancelled(cancelled) if cancelled else ""
     if present_directories:
-        cancel_log_dir_moves(admin, present_directories)
-        print_text(f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n")
-    data["logDirMoves"] = render.log_dir_moves_data(present_directories)
-    if error:
-        return Report(error, data, failed=True)
-    in_place = tuple(TargetReplicas(topic, partition, (broker,)) for topic, partition, broker in relocating)
-    cleared = clear_throttles(admin, ReassignmentPlan(targets + in_place))
-    return Report("", {**data, "clearedThrottles": cleared.data}, cleared.remaining)
+        text += f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n"
+    text += f"{render.not_cancelled(refused)}\n" if refused else ""
+    text += render.unthrottled(cleared.places) if cleared.data else ""
+    # That the order of the replicas could not be restored does not undo a cancellation.
+    reasons = {key: reason for key, reason in run.state.failed.items() if key not in refused}
+    unstopped = {
+        key: reason for key, reason in reasons.items() if key not in run.cancelled or key in run.state.cancelling
+    }
+    notes = [
+        *render_batches.skipped_partitions(run.decision.skipped),
+        *render_batches.failures({key: reasons[key] for key in reasons.keys() - unstopped.keys()}),
+        *cleared.notes,
+    ]
+    failures = (*render_batches.failures(unstopped), *cleared.remaining)
+    return Report(text, data, failures, failed=bool(refused), advice="\n".join(notes) or None)

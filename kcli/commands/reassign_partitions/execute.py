@@ -5,18 +5,20 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, TopicPartition
-from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, ConfigKey, ReassignmentPlan, TargetReplicas
 from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused
-from kcli.reassignments import queries, render
-from kcli.reassignments.journal import JOURNAL, record
+from kcli.reassignments import journal, queries, render
+from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.log_dir_moves import move_log_dirs
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.output import PlainFailure, print_text
-from kcli.reassignments.plan import checks, throttles
+from kcli.reassignments.plan import checks, throttle_claims, throttles
+from kcli.reassignments.plan.entries import unreleased_claims
 from kcli.reassignments.plan.partition_status import current_targets, replicas_if_cancelled
-from kcli.reassignments.throttles import clear_throttles_silently, set_rates, uncleared_throttle, warn_of_write_rates
+from kcli.reassignments.plan.throttle_claims import Claims
+from kcli.reassignments.throttles import ClearedThrottles, read_throttles, release, set_throttles, warn_of_write_rates
 from kcli.report import Report
 
 
@@ -49,7 +51,9 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     cluster = admin.describe_cluster()
     alive = {broker.id for broker in cluster.brokers}
     checks.check_brokers(plan, alive)
-    replicas = queries.current_replicas(admin, plan)
+    topics = queries.describe_topics(admin, (target.topic for target in plan.targets))
+    replicas = queries.current_replicas(plan, topics)
+    topic_ids = {topic.name: topic.id for topic in topics}
     if not options.force:
         _check_fit(plan, cluster, replicas, moves)
     log_dirs = queries.log_dirs_of_replicas(admin, cluster, (replicas[target.key] for target in plan.targets))
@@ -61,24 +65,26 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     print_text(render.before(current))
     if options.throttle >= 0:
         warn_of_write_rates(admin, throttles.replication_routes(moves, plan.targets, replicas), options.throttle)
-    entry = record("execute", cluster.id, plan.targets, _former_targets(current, moves))
+    values = _throttle_values(plan, moves, replicas, options)
+    claims = _claims(admin, cluster, moves, values)
+    recorded = journal.new_entry("execute", cluster.id, plan.targets, _former_targets(current, moves), topic_ids)
+    rate = options.throttle if options.throttle >= 0 else None
+    entry = journal.save(recorded._replace(throttle=rate, claims=claims))
     is_sent = False
     try:
-        _set_throttles(admin, plan, moves, replicas, options, alive)
+        _set_throttles(admin, values, options, alive)
         is_sent = True
         responses = admin.alter_partition_reassignments(
             {target.key: target.replicas for target in plan.targets}, allow_factor_change=options.allow_factor_change
         )
     except Failure as failure:
-        if not is_sent or isinstance(failure, Refused):  # else the reassignment may have started
-            JOURNAL.forget(entry)
-            _clear_throttles(admin, plan, moves, options, alive)
+        # After a timeout, the reassignment may have started.
+        if not is_sent or (isinstance(failure, Refused) and not queries.is_transient(failure)):
+            _withdraw(admin, entry, plan, claims)
         raise
     refused = {key: refusal for key, refusal in responses.items() if refusal is not None}
-    if len(refused) == len(responses):
-        JOURNAL.forget(entry)
-        _clear_throttles(admin, plan, moves, options, alive)
-        entry = None
+    if len(refused) == len(responses) and not any(map(queries.is_transient, refused.values())):
+        entry = _withdraw(admin, entry, plan, claims)
     data = {
         "action": "execute",
         "clusterId": cluster.id,
@@ -86,7 +92,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         "current": render.document(current),
         "started": [render.row_data(key) for key in sorted(responses) if key not in refused],
         "failed": render.refusals_data(refused),
-        "throttle": options.throttle if options.throttle >= 0 else None,
+        "throttle": rate,
         "logDirThrottle": options.log_dir_throttle if options.log_dir_throttle >= 0 else None,
         "logDirMoves": [] if refused else render.log_dir_moves_data(plan.directories),
     }
@@ -111,7 +117,7 @@ def _check_fit(
     without_moves = {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
     changed = checks.changed_partitions(plan, {**replicas, **without_moves})
     if changed:
-        raise Failure(render.stale(changed), render.STALE_PLAN_ADVICE)
+        raise checks.stale_plan(changed)
 
 
 def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
@@ -125,40 +131,57 @@ def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignm
     )
 
 
-def _set_throttles(
-    admin: Admin,
+def _throttle_values(
     plan: ReassignmentPlan,
     moves: Iterable[Reassignment],
     replicas: Mapping[TopicPartition, Replicas],
     options: ExecuteOptions,
-    alive: Collection[int],
+) -> dict[ConfigKey, str]:
+    """The throttles that Kafka's tool sets. They cover all moves in progress, and replace the lists of their topics."""
+    values = dict[ConfigKey, str]()
+    if options.throttle >= 0:
+        routes = throttles.replication_routes(moves, plan.targets, replicas)
+        values |= throttles.extended_lists(routes, {})
+        values |= dict.fromkeys(sorted(throttles.rate_keys(throttles.brokers_on(routes))), str(options.throttle))
+    if options.log_dir_throttle >= 0:
+        keys = throttles.rate_keys({broker for _, _, broker in plan.directories}, [throttles.DIRECTORY_RATE])
+        values |= dict.fromkeys(sorted(keys), str(options.log_dir_throttle))
+    return values
+
+
+def _claims(admin: Admin, cluster: Cluster, moves: Iterable[Reassignment], values: Mapping[ConfigKey, str]) -> Claims:
+    if not values:
+        return {}
+    brokers, topics = throttle_claims.places(values)
+    configs, _ = read_throttles(admin, {broker.id for broker in cluster.brokers}.intersection(brokers), topics)
+    earlier = unreleased_claims(journal.recent_entries(cluster.id))
+    return throttle_claims.claim_values(values, configs, earlier, throttle_claims.other_throttles(moves, configs))
+
+
+def _set_throttles(
+    admin: Admin, values: Mapping[ConfigKey, str], options: ExecuteOptions, alive: Collection[int]
 ) -> None:
     if options.throttle >= 0 or options.log_dir_throttle >= 0:
         print_text(render.KEEP_VERIFYING)
+    set_throttles(admin, values, alive)
     if options.throttle >= 0:
-        routes = throttles.replication_routes(moves, plan.targets, replicas)
-        queries.change_settings(admin, throttles.topic_throttles(routes))
-        set_rates(admin, throttles.brokers_on(routes), options.throttle, alive)
         print_text(render.throttled("inter-broker", options.throttle))
     if options.log_dir_throttle >= 0:
-        brokers = {broker for _, _, broker in plan.directories}
-        queries.change_settings(admin, throttles.directory_throttles(brokers, options.log_dir_throttle))
         print_text(render.throttled("replica-alter-dir", options.log_dir_throttle))
 
 
-def _clear_throttles(
-    admin: Admin,
-    plan: ReassignmentPlan,
-    moves: Collection[Reassignment],
-    options: ExecuteOptions,
-    alive: Collection[int],
-) -> None:
-    """Clear the throttles of a reassignment that has not started, unless others are in progress that may need them."""
-    if moves or max(options.throttle, options.log_dir_throttle) < 0:
-        return
-    try:
-        remaining = clear_throttles_silently(admin, plan, alive).remaining
-    except Failure as failure:
-        remaining = (uncleared_throttle("the plan", failure.message),)
-    for line in remaining:
-        print_safely(line, err=True)
+def _withdraw(admin: Admin, entry: str | None, plan: ReassignmentPlan, claims: Claims) -> str | None:
+    """Restore the throttles of a reassignment that has not started. Returns its entry, if that stays for some."""
+    if claims:
+        try:
+            cleared = release(admin, claims, {target.key for target in plan.targets})
+        except Failure as failure:
+            cleared = ClearedThrottles(remaining=(f"The throttles may still be set: {failure.message}",), claims=claims)
+        for line in (*cleared.remaining, *cleared.notes):
+            print_safely(line, err=True)
+        if cleared.claims and entry:
+            journal.record_claims(entry, cleared.claims)
+            JOURNAL.complete(entry, outcome="failed")
+            return entry
+    JOURNAL.forget(entry)
+    return None

@@ -29,7 +29,7 @@ from kcli.reassignments.plan import obstacles
 from kcli.reassignments.plan.comparison import Comparison, compare
 from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.preview import copy_warnings, preview
-from kcli.reassignments.queries import min_in_sync_replicas
+from kcli.reassignments.queries import min_in_sync_replicas, with_topic_ids
 from kcli.reassignments.rates import WINDOW_MS, current_write_rates
 from kcli.reassignments.throttles import warn_of_throttles
 from kcli.report import Report
@@ -235,6 +235,9 @@ def write_and_execute(
     has_changes = bool(plan.targets or new_cordons)
     # Plans from snapshots are compared with one another, so an empty one is a result, too.
     plan_file = plan_options.plan_file if has_changes or admin is None else None
+    plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
+    if admin is not None and (plan_file or plan_options.is_carried_out):
+        plan = with_topic_ids(admin, plan)
     if plan_file is not None:
         write_plan(plan_file, plan)
         print_text(f"\nThe plan is in {plan_file}.\n")

@@ -4,14 +4,17 @@ import click
 
 from kcli.changes import change_history
 from kcli.client.admin import Admin
-from kcli.client.model.moves import ANY, ReassignmentPlan
+from kcli.client.model.moves import NO_CORDONS, ReassignmentPlan
 from kcli.command_line import options
-from kcli.reassignments import batches, render
+from kcli.command_line.options import Given
+from kcli.command_line.progress import print_message
+from kcli.reassignments import batches, journal, render
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.output import with_kafka_errors
-from kcli.reassignments.throttles import unthrottle_cluster
+from kcli.reassignments.plan import entries
+from kcli.reassignments.throttles import unthrottle_cluster, unthrottle_leftovers
 from kcli.report import Report
 
 history = change_history.history_command(
@@ -34,39 +37,45 @@ history = change_history.history_command(
 def rollback(admin: Admin, entry: str | None, apply_options: ApplyOptions, dry_run: bool, yes: bool) -> Report:
     """Move partitions back to where they were before a reassignment, by default the last one, as 'apply' does.
 
-    The moves are shown first. It also ends a demotion, and lifts the cordon of a drain. To resume it after an
-    interruption, repeat the command; it never undoes a rollback.
+    The moves are shown first, and those in progress are cancelled. It also ends a demotion, and lifts the cordon of a
+    drain. To resume it after an interruption, repeat the command; it never undoes a rollback.
     """
-    return _roll_back(admin, entry, apply_options, Task(("rollback",), "rollback", yes=yes, dry_run=dry_run))
+    plan, task = plan_rollback(admin.cluster_id(), entry)
+    return batches.carry_out(admin, plan, apply_options, task._replace(yes=yes, dry_run=dry_run))
 
 
-def _roll_back(admin: Admin, entry_id: str | None, apply_options: ApplyOptions, task: Task) -> Report:
-    cluster_id = admin.cluster_id()
-    entry = JOURNAL.find(entry_id, cluster_id)
-    former = {target.key: target.replicas for target in entry.former}
-    if entry.action == "rollback" and (entry_id is None or entry.outcome != "done"):
-        if entry.outcome == "done":
-            earlier = change_history.last_in_effect(JOURNAL.newest_first(cluster_id))
-            change_history.explain_undone(("reassign", "rollback"), entry, earlier, render.entry)
-        plan = ReassignmentPlan(entry.plan, entry.cluster_id, former)
-        task = task._replace(undoes=entry.undoes, before=former, title="Resume the rollback")
-        return batches.carry_out(admin, plan, apply_options, task)
-    targets = entry.former
-    if all(path == ANY for target in entry.plan for path in target.log_dirs):
-        # The plan named no log directories, so brokers choose them again.
-        targets = tuple(target._replace(log_dirs=(ANY,) * len(target.replicas)) for target in targets)
-    plan = ReassignmentPlan(targets, entry.cluster_id, {target.key: target.replicas for target in entry.plan})
+def plan_rollback(cluster_id: str | None, entry_id: str | None) -> tuple[ReassignmentPlan, Task]:
+    """The plan that undoes an entry, by default the last one. For a rollback, that is its own plan again."""
+    entry = undone = JOURNAL.find(entry_id, cluster_id)
     title = "Go back to before the last reassignment" if entry_id is None else f"Go back to before {entry_id}"
-    task = task._replace(undoes=entry.id, title=title, former_cordons=entry.former_cordons)
-    return batches.carry_out(admin, plan, apply_options, task)
+    if entry.action == "rollback" and (entry_id is None or entry.outcome != "done"):
+        undone = JOURNAL.get(entry.undoes or "") or entries.undone_by(entry)
+        title = "Resume the rollback"
+    former_cordons = entries.cordons_to_restore(journal.recent_entries(cluster_id), undone)
+    if undone is not entry and entry.outcome == "done":
+        earlier = change_history.last_in_effect(JOURNAL.newest_first(cluster_id))
+        change_history.explain_undone(("reassign", "rollback"), entry, earlier, render.entry)
+        former_cordons = NO_CORDONS
+    if undone.topic_ids is None and undone.plan:
+        print_message("This entry is from an earlier version: kcli cannot check whether its topics were replaced.")
+    return entries.rollback_plan(undone), Task(("rollback",), undone, title, former_cordons=former_cordons)
 
 
-@click.command(cls=options.Tool, examples="kcli reassign unthrottle")
+def _check_unthrottle(given: Given) -> None:
+    given.forbid("leftovers", "force")
+
+
+@click.command(
+    cls=options.Tool, check=_check_unthrottle, examples="kcli reassign unthrottle\nkcli reassign unthrottle --leftovers"
+)
+@click.option("--leftovers", is_flag=True, help="Only those in this machine's journal; their former values return.")
 @click.option("--force", is_flag=True, help="Also while reassignments are in progress.")
 @options.dry_run
 @options.connection
 @options.output
 @with_kafka_errors
-def unthrottle(admin: Admin, force: bool, dry_run: bool) -> Report:
-    """Clear throttles that an earlier reassignment left on brokers and topics."""
+def unthrottle(admin: Admin, leftovers: bool, force: bool, dry_run: bool) -> Report:
+    """Clear all replication throttles of brokers and topics, or those that kcli has left behind."""
+    if leftovers:
+        return unthrottle_leftovers(admin, dry_run=dry_run)
     return unthrottle_cluster(admin, force=force, dry_run=dry_run)

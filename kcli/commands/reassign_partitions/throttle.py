@@ -1,16 +1,28 @@
 """kcli reassign throttle: change the rate of the moves in progress, whoever has started them."""
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 import click
 
+from kcli import guard
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ConfigKey
 from kcli.command_line import dry_runs, options
 from kcli.errors import Failure
-from kcli.reassignments import queries, throttles
+from kcli.reassignments import journal, throttles
 from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
-from kcli.reassignments.plan.throttles import replication_routes, topic_throttles
+from kcli.reassignments.plan.entries import unreleased_claims
+from kcli.reassignments.plan.throttle_claims import OtherThrottles, Throttle, claim_values
+from kcli.reassignments.plan.throttles import (
+    DIRECTORY_RATE,
+    ThrottleConfigs,
+    brokers_on,
+    extended_lists,
+    rate_keys,
+    replication_routes,
+)
 from kcli.report import Report
 from kcli.text.quantities import parse_rate
 from kcli.text.units import count_of, format_size
@@ -29,27 +41,50 @@ ATTEMPTS = 10
 def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     """Change the limit for copying of the reassignments in progress: 5000000, 50MB, 1GiB/s.
 
-    A running 'apply' keeps the new rate, also with --throttle auto, and clears it at its end.
+    A running 'apply' keeps the new rate, also with --throttle auto, and restores the former one at its end.
     """
     bytes_per_s = _parse_positive_rate(rate)
     moves = admin.list_partition_reassignments()
-    relocating = {replica[:2] for replica in log_dir_moves_in_progress(admin)}
-    count = len(relocating | {(move.topic, move.partition) for move in moves})
-    # A run has moments in which its last moves have ended, and the next have not begun.
-    if not count and not throttles.find_throttles(admin).topics:
+    relocating = log_dir_moves_in_progress(admin)
+    moving_keys = {replica[:2] for replica in relocating} | {(move.topic, move.partition) for move in moves}
+    count = len(moving_keys)
+    routes = replication_routes(moves, (), {})
+    cluster = admin.describe_cluster()
+    alive = {broker.id for broker in cluster.brokers}
+    # A run has moments in which its last moves have ended, and the next have not begun. Their lists are still there.
+    brokers = brokers_on(routes) if count else throttles.listed_brokers(admin)
+    if not (count or brokers):
         raise Failure("No reassignment is in progress", "To throttle a new one, start it with --throttle.")
     if dry_run:
         moving = count_of(count, "moving partition")
         return dry_runs.report([f"set the throttle to {format_size(bytes_per_s)}/s, for {moving}"])
-    routes = replication_routes(moves, (), {})
-    queries.change_settings(admin, topic_throttles(routes))
-    # All brokers get the rate, since the later moves of a run may use any of them.
-    alive = {broker.id for broker in admin.describe_cluster().brokers}
-    brokers = _set_and_confirm(admin, alive, bytes_per_s, log_dirs=bool(relocating) or not moves)
+    keys = rate_keys(brokers) | rate_keys({broker for _, _, broker in relocating}, [DIRECTORY_RATE])
+    rates = dict.fromkeys(sorted(keys), str(bytes_per_s))
+    configs, _ = throttles.read_throttles(admin, alive, {move.topic for move in moves})
+    lists = extended_lists(routes, configs)
+    _record_claims(cluster.id, moving_keys, {**lists, **rates}, configs, bytes_per_s)
+    throttles.set_throttles(admin, lists, alive)
+    throttled = _set_and_confirm(admin, rates, alive)
     throttles.warn_of_write_rates(admin, routes, bytes_per_s)
     text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(count, 'moving partition')}.\n"
-    data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(brokers), "partitions": count}
+    data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(throttled), "partitions": count}
     return Report(text, data)
+
+
+def _record_claims(
+    cluster_id: str | None,
+    moving: Collection[TopicPartition],
+    values: ThrottleConfigs,
+    configs: ThrottleConfigs,
+    bytes_per_s: int,
+) -> None:
+    """If this machine has started the moves, their entry owns the new throttle, even if no command is waiting."""
+    entry = journal.unfinished_entry(cluster_id, moving)
+    if entry is not None:
+        guard.approve_change()
+        earlier = unreleased_claims(journal.recent_entries(cluster_id))
+        claims = {**entry.claims, **claim_values(values, configs, earlier, OtherThrottles())}
+        journal.record_throttle(entry.id, Throttle(bytes_per_s, claims=claims))
 
 
 def _parse_positive_rate(text: str) -> int:
@@ -65,12 +100,13 @@ def _parse_positive_rate(text: str) -> int:
     return rate
 
 
-def _set_and_confirm(admin: Admin, alive: Collection[int], bytes_per_s: int, *, log_dirs: bool) -> frozenset[int]:
+def _set_and_confirm(admin: Admin, rates: Mapping[ConfigKey, str], alive: Collection[int]) -> frozenset[int]:
     """Returns the brokers that have the rate."""
     for _ in range(ATTEMPTS):
-        brokers = throttles.set_rates(admin, alive, bytes_per_s, alive, log_dirs=log_dirs)
+        brokers = throttles.set_throttles(admin, rates, alive)
         time.sleep(CONFIRM_S)
-        others = sorted(broker for broker, rate in throttles.query_rates(admin, brokers).items() if rate != bytes_per_s)
+        configs, _ = throttles.read_throttles(admin, brokers, ())
+        others = sorted(int(key.name) for key, rate in rates.items() if configs.get(key, rate) != rate)
         if not others:
             return brokers
     raise Failure(

@@ -16,7 +16,7 @@ from kcli.reassignments.plan.partition_status import (
     partition_statuses,
     replicas_by_partition,
 )
-from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, warn_of_throttles
+from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, find_throttles, warn_of_throttles
 from kcli.report import Report
 
 IN_PROGRESS = 2  # the exit code of --strict
@@ -35,6 +35,7 @@ class VerifyOptions(NamedTuple):
     strict: bool = False
     wait: bool = False
     timeout_ms: int | None = None
+    dry_run: bool = False
 
 
 class PlanStatus(NamedTuple):
@@ -61,9 +62,13 @@ def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Repo
     print_text(render.verified(status.partitions, status.replicas))
     progress = _copy_progress(admin, plan, status) if status.is_moving else None
     cleared = ClearedThrottles()
+    advice = None
     if not status.moves and all(replica.settled for replica in status.replicas) and not options.preserve_throttles:
-        cleared = clear_throttles(admin, plan)
-        warn_of_throttles(admin, cleared.places)
+        if options.dry_run:
+            advice = _planned_clearing(admin, plan)
+        else:
+            cleared = clear_throttles(admin, plan)
+            warn_of_throttles(admin, cleared.places)
     data = {
         "action": "verify",
         "state": "done" if status.is_done else "in progress" if status.is_moving else "failed",
@@ -74,7 +79,16 @@ def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Repo
     }
     exit_code = SUCCESS if status.is_done or not options.strict else IN_PROGRESS if status.is_moving else FAILED
     missing = [(row.topic, row.partition) for row in status.partitions if not row.replicas]
-    return Report("", data, (*render.missing_partitions(missing), *cleared.remaining), exit_code=exit_code)
+    return Report(
+        "", data, (*render.missing_partitions(missing), *cleared.remaining), exit_code=exit_code, advice=advice
+    )
+
+
+def _planned_clearing(admin: Admin, plan: ReassignmentPlan) -> str | None:
+    leftover = find_throttles(admin)
+    plan_topics = {target.topic for target in plan.targets}
+    places = leftover._replace(topics=tuple(topic for topic in leftover.topics if topic in plan_topics))
+    return "\n".join(f"Would {change}." for change in render.planned_releases(places)) or None
 
 
 def list_reassignments(admin: Admin, *, controllers: bool) -> Report:

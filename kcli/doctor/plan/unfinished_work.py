@@ -4,24 +4,31 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.model.moves import LeftoverThrottles
 from kcli.client.model.transactions import BlockingTransaction
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, Duration, Fact, Finding, Name, Snapshot
 from kcli.doctor.plan.naming import names, partition_names
-from kcli.reassignments.plan.throttles import find_leftover
+from kcli.reassignments.plan import throttle_claims
+from kcli.reassignments.plan.controller_rules import awaited_replicas
+from kcli.reassignments.plan.partition_status import replicas_if_cancelled
+from kcli.reassignments.plan.throttles import throttle_configs
 from kcli.topics.plan.transactions import MINUTE_MS
 
 LIST = ("reassign", "--list")
 CANCEL = ("reassign", "--cancel", "--reassignment-json-file", "PLAN")
+UNTHROTTLE = ("reassign", "unthrottle")
 IDLE_MS = MINUTE_MS  # a producer that has written nothing for this long may be dead; it is also the default timeout
 LONG_MS = 5 * MINUTE_MS  # for a transaction whose producer still writes
 
 
 def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
-    """A reassignment ends when all new replicas are in sync, so one to a dead broker does not end."""
+    """A reassignment ends when its new replicas are in sync, and in some releases also those that it keeps."""
     blocked: dict[tuple[int, ...], list[TopicPartition]] = defaultdict(list)
     moves = [move for topic in snapshot.topics or () for move in topic.moves.values()]
     for move in moves:
-        if dead_brokers := tuple(sorted({*move.adding} - snapshot.alive)):
+        target = [broker for broker in move.replicas if broker not in move.removing]
+        awaited = awaited_replicas(snapshot.release, replicas_if_cancelled(move), target)
+        if dead_brokers := tuple(sorted({*move.adding, *awaited} - snapshot.alive)):
             blocked[dead_brokers].append((move.topic, move.partition))
     for brokers, partitions in blocked.items():
         message = "Reassignments cannot finish because {brokers broker} is not alive: {partitions}."
@@ -39,13 +46,22 @@ def throttles(snapshot: Snapshot) -> Iterator[Finding]:
     settings = {ConfigResource("topic", topic.topic.name): topic.settings for topic in snapshot.topics or ()}
     for broker, broker_settings in snapshot.broker_settings.items():
         settings[ConfigResource("broker", str(broker))] = tuple(broker_settings.values())
-    throttled = find_leftover(settings)
-    if throttled.brokers or throttled.topics:
-        places = ["{brokers broker}"] * bool(throttled.brokers) + ["{topics topic}"] * bool(throttled.topics)
+    configs = throttle_configs(settings)
+    if own := throttle_claims.left_behind(snapshot.throttle_owners, configs):
         message = "A finished reassignment has left throttles, which slow down replication: "
-        message += f"on {' and '.join(places)}."
-        facts: dict[str, Fact] = {"brokers": throttled.brokers, "topics": names(throttled.topics)}
-        yield Finding("throttles", WARNING, message, facts, None, (("reassign", "unthrottle"),), fixable=True)
+        yield _throttles(message, throttle_claims.places(own), None, (*UNTHROTTLE, "--leftovers"))._replace(
+            fixable=True
+        )
+    if others := [key for key in configs.keys() - {*own} if configs[key]]:
+        message = "Replication is throttled although no partition moves: "
+        advice = "This machine's journal does not have these throttles, so they may be intended. To clear all:"
+        yield _throttles(message, throttle_claims.places(others), advice, UNTHROTTLE)
+
+
+def _throttles(start: str, throttled: LeftoverThrottles, advice: str | None, command: tuple[str, ...]) -> Finding:
+    places = ["{brokers broker}"] * bool(throttled.brokers) + ["{topics topic}"] * bool(throttled.topics)
+    facts: dict[str, Fact] = {"brokers": throttled.brokers, "topics": names(throttled.topics)}
+    return Finding("throttles", WARNING, f"{start}on {' and '.join(places)}.", facts, advice, (command,))
 
 
 def transactions(snapshot: Snapshot) -> Iterator[Finding]:

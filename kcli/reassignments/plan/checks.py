@@ -5,9 +5,11 @@ from collections.abc import Collection, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ReassignmentPlan
-from kcli.errors import Failure
+from kcli.errors import Failure, few_lines
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.partition_status import LogDirs
+
+MAX_LINES = 20  # of a message with a line for each partition
 
 
 def check_plan(plan: ReassignmentPlan) -> None:
@@ -34,18 +36,20 @@ def _repeated(replicas: Sequence[int]) -> str:
     return ",".join(str(broker) for broker, count in sorted(Counter(replicas).items()) if count > 1)
 
 
-def check_brokers(plan: ReassignmentPlan, alive: Collection[int], registered: Collection[int] = ()) -> None:
-    """Raise Failure for a broker that is not alive. One that is still `registered` may come back."""
-    unknown = sorted({broker for target in plan.targets for broker in target.replicas} - {*alive})
-    if unknown and unknown[0] in registered:
-        raise Failure(
-            f"Broker {unknown[0]} is not alive, and the plan has replicas on it",
+def check_brokers(plan: ReassignmentPlan, alive: Collection[int]) -> None:
+    """Raise Failure for any broker that is not alive, as Kafka's tool does."""
+    if dead := {broker for target in plan.targets for broker in target.replicas} - {*alive}:
+        raise dead_broker(min(dead), alive)
+
+
+def dead_broker(broker: int, alive: Collection[int], registered: Collection[int] = ()) -> Failure:
+    """The failure for a plan that needs this broker. One that is still `registered` may come back."""
+    if broker in registered:
+        return Failure(
+            f"Broker {broker} is not alive, and the plan has replicas on it",
             "Start it, and repeat the command. If it is lost, make a new plan; 'drain' replaces its replicas.",
         )
-    if unknown:
-        raise Failure(
-            f"Unknown broker id {unknown[0]}", f"The brokers that are alive: {', '.join(map(str, sorted(alive)))}."
-        )
+    return Failure(f"Unknown broker id {broker}", f"The brokers that are alive: {', '.join(map(str, sorted(alive)))}.")
 
 
 def check_log_dirs(plan: ReassignmentPlan, log_dirs: LogDirs) -> None:
@@ -82,3 +86,21 @@ def changed_partitions(
         for key, then in plan.former.items()
         if key in current and key in targets and {*current[key]} not in ({*then}, {*targets[key]})
     )
+
+
+def stale_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
+    """The failure for the result of `changed_partitions`."""
+    lines = [f"{key[0]}-{key[1]}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
+    message = "\n".join(["The cluster has changed since this plan was made", *few_lines(lines, MAX_LINES)])
+    return Failure(message, "Make a new plan, or execute this one with --force.")
+
+
+def conflicting_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
+    """The failure for partitions that move elsewhere, each with its planned replicas and its actual destination."""
+    lines = [f"{key[0]}-{key[1]} is moving to {_ids(actual)}, not to {_ids(planned)}" for key, planned, actual in rows]
+    message = "\n".join(["Another reassignment conflicts with this plan", *few_lines(lines, MAX_LINES)])
+    return Failure(message, "Wait for it, or cancel it; --force continues in spite of it.")
+
+
+def _ids(brokers: Replicas) -> str:
+    return ",".join(map(str, brokers))

@@ -68,6 +68,14 @@ class Copy(NamedTuple):
             for link, times in self.links.items()
         }
 
+    def size_at_end(self, throttle: int | None, moves_per_broker: int) -> int:
+        """The bytes of a new replica when it has caught up, if it shares the throttle with as many copies as it may."""
+        if not throttle or self.is_endless(throttle):
+            return self.size
+        is_alone = self.write_rate > MAX_WRITE_SHARE * throttle
+        spare_rate = (throttle - self.write_rate) / (1 if is_alone else moves_per_broker)
+        return self.size + int(self.write_rate * self.size / spare_rate)
+
     def is_endless(self, throttle: int) -> bool:
         """Whether the new replicas can never catch up, even if nothing else moves."""
         return self.write_rate > 0 and self.write_rate * max(self.links.values(), default=0) >= throttle

@@ -132,7 +132,7 @@ def replica_places(log_dirs: LogDirs, *, future: bool = False) -> dict[ReplicaKe
 
 
 def _paths(target: TargetReplicas) -> dict[int, str]:
-    return dict(zip(target.replicas, target.log_dirs or (ANY,) * len(target.replicas), strict=True))
+    return dict.fromkeys(target.replicas, ANY) | target.directories
 
 
 def choose_directories(

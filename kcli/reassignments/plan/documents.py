@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, TargetReplicas, ThrottleClaim
 from kcli.errors import Failure
 
 VERSION = 1
@@ -31,6 +31,8 @@ def parse_plan(document: Mapping[str, Any]) -> ReassignmentPlan:
         document.get("cluster_id"),
         {(row["topic"], row["partition"]): tuple(row["replicas"]) for row in former},
         parse_cordons(document.get("cordons", {})),
+        topic_ids=document.get("topic_ids", {}),
+        max_disk=document.get("max_disk"),
     )
 
 
@@ -79,6 +81,7 @@ def is_valid_plan(document: Any) -> bool:
         and type(document.get("cluster_id", "")) is str
         and _are_valid_rows(document.get("partitions", []))
         and _are_valid_cordons(document.get("cordons", {}))
+        and _has_valid_limits(document)
         and (
             "former" not in document
             or (
@@ -110,12 +113,35 @@ def is_valid_journal_entry(document: Any) -> bool:
         and type(document.get("began")) is str
         and type(document.get("action", "")) is str
         and type(document.get("undoes", "")) in (str, type(None))
-        and type(document.get("outcome", "")) is str
+        and type(document.get("outcome", "")) in (str, type(None))
+        and _has_valid_limits(document)
+        and (type(document.get("throttle")) in (int, type(None)) or document["throttle"] == "auto")
+        and type(document.get("claims", [])) is list
+        and all(map(_is_valid_claim, document.get("claims", [])))
         and all(_are_valid_cordons(document.get(field, {})) for field in ("cordons", "former_cordons"))
         and all(
             type(part) is dict and part.get("version") == VERSION and _are_valid_rows(part.get("partitions"))
             for part in (document.get("plan"), document.get("former"))
         )
+    )
+
+
+def _has_valid_limits(document: Mapping[str, Any]) -> bool:
+    """Check the topics and the share of the disks to which a plan is limited."""
+    topic_ids, max_disk = document.get("topic_ids", {}), document.get("max_disk")
+    return (
+        type(topic_ids) is dict
+        and all(type(topic_id) is str for topic_id in topic_ids.values())
+        and (max_disk is None or (type(max_disk) in (int, float) and 0 < max_disk <= 1))
+    )
+
+
+def _is_valid_claim(row: Any) -> bool:
+    return (
+        type(row) is dict
+        and all(type(row.get(field)) is str for field in ("name", "config"))
+        and (row.get("kind") == "topic" or (row.get("kind") == "broker" and row["name"].isdecimal()))
+        and all(type(row.get(field)) in (str, type(None)) for field in ThrottleClaim._fields)
     )
 
 

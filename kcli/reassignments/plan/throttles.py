@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import ConfigResource, Reassignment, Setting, SettingChange, TopicPartition
-from kcli.client.model.moves import LeftoverThrottles, TargetReplicas
+from kcli.client.model.moves import ConfigKey, LeftoverThrottles, TargetReplicas
 from kcli.errors import Refused
 
 LEADER_RATE, FOLLOWER_RATE = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
@@ -21,8 +21,13 @@ RATE_SETTINGS = (LEADER_RATE, FOLLOWER_RATE)
 BROKER_SETTINGS = (*RATE_SETTINGS, DIRECTORY_RATE)
 TOPIC_SETTINGS = (LEADERS, FOLLOWERS)
 DYNAMIC_SOURCES = frozenset({"DYNAMIC_TOPIC_CONFIG", "DYNAMIC_BROKER_CONFIG"})
+ALL_REPLICAS = "*"
+# The controller rejects a longer value. A list that would be longer is replaced by ALL_REPLICAS.
+MAX_LIST_BYTES = 32_767
 
 Changes = dict[ConfigResource, list[SettingChange]]
+# The dynamic values of throttles; None for one that is not set.
+ThrottleConfigs = Mapping[ConfigKey, str | None]
 
 
 class ReplicationRoute(NamedTuple):
@@ -49,18 +54,45 @@ def replication_routes(
     return routes
 
 
-def topic_throttles(routes: Routes) -> Changes:
-    """The settings of the topics, by name. Their lists are sorted as text: 10:1 before 2:1."""
-    throttled: dict[str, tuple[set[str], set[str]]] = {}
+def replica_lists(routes: Routes) -> dict[ConfigKey, set[str]]:
+    """The items that these routes need in the lists of their topics."""
+    lists: dict[ConfigKey, set[str]] = {}
     for (topic, partition), route in routes.items():
-        for brokers, replicas in zip(route, throttled.setdefault(topic, (set(), set())), strict=True):
-            replicas.update(f"{partition}:{broker}" for broker in brokers)
+        for config, brokers in zip(TOPIC_SETTINGS, route, strict=True):
+            lists.setdefault(ConfigKey("topic", topic, config), set()).update(f"{partition}:{b}" for b in brokers)
+    return lists
+
+
+def extended_lists(routes: Routes, configs: ThrottleConfigs) -> dict[ConfigKey, str]:
+    """The lists of these configs, with the replicas of these routes added."""
+    values = {}
+    for key, items in sorted(replica_lists(routes).items()):
+        items |= parse_list(configs.get(key))
+        text = list_text(items) or ""
+        values[key] = ALL_REPLICAS if ALL_REPLICAS in items or len(text) > MAX_LIST_BYTES else text
+    return values
+
+
+def parse_list(text: str | None) -> set[str]:
+    return {item.strip() for item in (text or "").split(",")} - {""}
+
+
+def list_text(items: Iterable[str]) -> str | None:
+    """As in Kafka's tool, the items are sorted as text: 10:1 before 2:1. None stands for an empty list."""
+    return ",".join(sorted(items)) or None
+
+
+def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = False) -> Routes:
+    """The routes with a new replica that its topic lists as throttled; with `wildcard`, also those that `*` covers."""
+    lists = {
+        topic: [parse_list(configs.get(ConfigKey("topic", topic, config))) for config in TOPIC_SETTINGS]
+        for topic in {topic for topic, _ in routes}
+    }
     return {
-        ConfigResource("topic", topic): [
-            SettingChange(LEADERS, ",".join(sorted(leaders))),
-            SettingChange(FOLLOWERS, ",".join(sorted(followers))),
-        ]
-        for topic, (leaders, followers) in sorted(throttled.items())
+        (topic, partition): route
+        for (topic, partition), route in routes.items()
+        if any(f"{partition}:{broker}" in lists[topic][1] for broker in route.destinations)
+        or (wildcard and route.destinations and any(ALL_REPLICAS in items for items in lists[topic]))
     }
 
 
@@ -68,28 +100,21 @@ def brokers_on(routes: Routes) -> set[int]:
     return {broker for route in routes.values() for brokers in route for broker in brokers}
 
 
-def broker_throttles(brokers: Collection[int], bytes_per_s: int, *, log_dirs: bool = False) -> Changes:
-    """The settings of brokers that send or receive throttled replicas; with `log_dirs`, also among their disks."""
-    changes = [SettingChange(name, str(bytes_per_s)) for name in (BROKER_SETTINGS if log_dirs else RATE_SETTINGS)]
-    return {ConfigResource("broker", str(broker)): changes for broker in sorted(brokers)}
+def rate_keys(brokers: Iterable[int], configs: Collection[str] = RATE_SETTINGS) -> set[ConfigKey]:
+    return {ConfigKey("broker", str(broker), config) for broker in brokers for config in configs}
 
 
-def broker_rates(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> dict[int, int | None]:
-    """The lower of each broker's two rates; None if it has none. A broker that does not reveal them is absent."""
-    rates = {}
+def throttle_configs(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> dict[ConfigKey, str | None]:
+    """The throttles in these descriptions. Those of a resource that was not described, or hides them, are absent."""
+    configs = dict[ConfigKey, str | None]()
     for resource, rows in settings.items():
         if isinstance(rows, Refused):
             continue
-        values = [row.value for row in rows if row.name in RATE_SETTINGS and row.source in DYNAMIC_SOURCES]
-        if None not in values:
-            rates[int(resource.name)] = min((int(value) for value in values if value), default=None)
-    return rates
-
-
-def directory_throttles(brokers: Collection[int], bytes_per_s: int) -> Changes:
-    """The settings of brokers that move replicas between their log directories."""
-    changes = [SettingChange(DIRECTORY_RATE, str(bytes_per_s))]
-    return {ConfigResource("broker", str(broker)): changes for broker in sorted(brokers)}
+        values = {row.name: row.value for row in rows if row.source in DYNAMIC_SOURCES}
+        for config in BROKER_SETTINGS if resource.kind == "broker" else TOPIC_SETTINGS:
+            if values.get(config, "") is not None:
+                configs[ConfigKey(*resource, config)] = values.get(config)
+    return configs
 
 
 def clear_throttles(brokers: Collection[int], topics: Collection[str]) -> tuple[Changes, Changes]:

@@ -66,7 +66,7 @@ def previewed(layout: ReplicaLayout) -> object:
 def executed(layout: ReplicaLayout) -> object:
     targets = [TargetReplicas(*key, row[::-1], (ANY,) * 3) for key, row in layout.partitions.items()]
     routes = throttles.replication_routes((), targets, layout.partitions)
-    return throttles.topic_throttles(routes), current_targets(targets, layout.partitions, {})
+    return throttles.extended_lists(routes, {}), current_targets(targets, layout.partitions, {})
 
 
 @pytest.mark.parametrize(

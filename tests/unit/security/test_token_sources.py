@@ -15,9 +15,9 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 
 from kcli.client.connection import sasl
 from kcli.errors import Setup
-from kcli_security import oauthbearer
+from kcli_security import oauthbearer, token_sources
 from kcli_security.scram import LoginRefused
-from kcli_security.security_error import SecurityError
+from kcli_security.security_error import ProviderUnavailable, SecurityError
 from kcli_security.token_sources import TokenCache, extensions
 from tests.support.authorization_server import CLIENT, SECRET, AuthorizationServer, authorization_server
 
@@ -84,6 +84,20 @@ def test_the_lifetime_of_a_token_may_have_several_forms(server: AuthorizationSer
     server.lasts = lasts
     assert claims(TokenCache().get(settings(server.url), BY_CLIENT))["sub"] == "ann"
     server.lasts = 3600
+
+
+@pytest.mark.parametrize("lasts", [3600, 1])
+def test_a_token_that_is_still_valid_is_used_while_its_renewal_fails(server, lasts, monkeypatch) -> None:
+    monkeypatch.setattr(token_sources, "USED_LIFETIME", 0)
+    monkeypatch.setattr(server, "lasts", lasts)
+    tokens = TokenCache()
+    first = tokens.get(settings(server.url), BY_CLIENT)
+    monkeypatch.setattr(server, "troubles", [503] * 9)
+    if lasts > 1:
+        assert tokens.get(settings(server.url), BY_CLIENT) == first
+    else:
+        with pytest.raises(ProviderUnavailable):
+            tokens.get(settings(server.url), BY_CLIENT)
 
 
 def test_a_wrong_secret_is_reported_with_the_servers_message(server: AuthorizationServer) -> None:

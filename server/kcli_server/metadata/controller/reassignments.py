@@ -4,9 +4,9 @@ A reassignment first adds replicas: the partition has the requested replicas, fo
 When all new replicas are in sync, the ISR change that reports this also removes the old ones
 (`leader_election.change_partition`). Cancelling a reassignment restores the original replicas.
 
-If another reassignment is requested in between, replicas that were added are dropped, unless they are requested again:
-so in the end the replicas are those of the original list, or of the last request. They only stay if no other replica
-has the acknowledged records yet.
+A second reassignment of a moving partition behaves as in Apache Kafka: replicas that are still being added count as
+present, and an empty list of replicas to add or to remove does not replace the earlier one. So a request for the
+original replicas leaves a replica both added and removed, and never ends. Tools have to cancel first.
 
 Source: KIP-455, KIP-860 (the replication factor), KIP-858 (directories), KIP-966 (ELR); the error messages are Kafka's.
 """
@@ -110,9 +110,8 @@ def _reassign(
     if _is_complete(image, partition, requested):
         return None
     target = _target_replicas(image, partition, requested)
-    isr = tuple(replica for replica in partition.isr if replica in target.replicas)
     partition_rules = rules.for_partition(partition, Election.ONLINE)
-    return change_partition(topic.topic_id, index, partition, isr, partition_rules, target)
+    return change_partition(topic.topic_id, index, partition, partition.isr, partition_rules, target)
 
 
 class _TopicRules:
@@ -162,16 +161,13 @@ def _check_replication_factor(partition: Partition, replicas: Sequence[int]) -> 
 
 def _target_replicas(image: Image, partition: Partition, requested: tuple[NodeId, ...]) -> TargetReplicas:
     """The requested replicas in their order, followed by those that will be removed, by number."""
-    original = {*partition.replicas} - {*partition.adding_replicas}
-    with_all_records = {*partition.isr} or {*partition.elr}
-    if not with_all_records & (original | {*requested}):
-        original |= with_all_records
-    replicas = (*requested, *sorted(original - {*requested}))
+    removing = tuple(sorted({*partition.replicas} - {*requested}))
+    replicas = (*requested, *removing)
     return TargetReplicas(
         replicas,
         tuple(_directories(image, partition, replicas)),
-        adding=tuple(sorted({*requested} - original)),
-        removing=tuple(sorted(original - {*requested})),
+        adding=tuple(sorted({*requested} - {*partition.replicas})) or partition.adding_replicas,
+        removing=removing or partition.removing_replicas,
     )
 
 

@@ -123,11 +123,12 @@ def test_a_run_can_be_resumed_after_a_signal(name: str, code: int, script: Scrip
     script(f"steps never\nat 4 signal {name}")
     data, ended = run_json("apply plan.json --throttle 9 --batch-size 2 --interval 1", script.world, tmp_path)
     assert (ended, data["outcome"], data["left"]) == (code, "interrupted", ORDERS)
-    assert not any(THROTTLES in settings for settings in script.world.settings.values())
+    assert {script.world.settings[broker][THROTTLES] for broker in "1234"} == {"9"}
     script("steps 2")
     entry = data["journal"]
     data, ended = run_json(f"apply {entry} --interval 1", script.world, tmp_path)
-    assert (ended, data["outcome"], data["journal"]) == (0, "done", entry)
+    assert (ended, data["outcome"], data["journal"], data["throttle"]) == (0, "done", entry, 9)
+    assert set_settings(script.world) == CORDON_OF_3
     run_json("rollback --interval 1", script.world, tmp_path)
     assert [partition.replicas for partition in script.world.topics["orders"].partitions] == [(3, 2), (2, 3), (3, 1)]
 
@@ -146,12 +147,13 @@ def test_a_plan_can_be_resumed_in_spite_of_a_damaged_journal_entry(
     assert (ended, data["outcome"]) == (0, "done")
 
 
-def test_throttles_of_a_killed_client_are_cleared(script: Script, tmp_path: Path) -> None:
+def test_a_run_without_a_throttle_touches_none(script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script(f"set 1 {THROTTLES}=5\nset orders follower.replication.throttled.replicas=0:4")
     _, err, _ = run(["reassign", "apply", "plan.json", "--interval", "1"], script.world, tmp_path)
     assert "Throttles are set on broker 1 and topic orders, and no reassignment is in progress." in err
-    assert set_settings(script.world) == CORDON_OF_3
+    standing = {"1": {THROTTLES: "5"}, "orders": {"follower.replication.throttled.replicas": "0:4"}}
+    assert set_settings(script.world) == CORDON_OF_3 | standing
 
 
 def test_partitions_move_in_the_order_of_the_plan(world: World, tmp_path: Path) -> None:
@@ -172,14 +174,14 @@ def settings_at(looks: int, world: World, name: str) -> dict[str, str]:
 
 def test_only_the_moving_partitions_are_throttled(world: World, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
-    first, second = settings_at(2, world, "orders"), settings_at(5, world, "orders")
+    first, second = settings_at(3, world, "orders"), settings_at(6, world, "orders")
     run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1", world, tmp_path)
-    assert ([*first.values()], [*second.values()]) == (["0:2,0:3", "0:1"], ["1:2,1:3", "1:4"])
+    assert ({*first.values()}, {*second.values()}) == ({"0:2,0:3", "0:1"}, {"1:2,1:3", "1:4"})
 
 
 def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
-    settings = settings_at(2, world, "4")
+    settings = settings_at(3, world, "4")
     data, code = run_json("apply plan.json --throttle auto --interval 1", world, tmp_path)
     assert (code, settings[THROTTLES], data["throttle"]) == (0, "10000001", 10_000_001)
     assert set_settings(world) == CORDON_OF_3
@@ -188,8 +190,9 @@ def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) 
 @pytest.mark.parametrize("option", ["", "--throttle=9", "--throttle=auto"])
 def test_a_run_keeps_a_rate_that_is_set_from_elsewhere(option: str, script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
-    script(f"at 2 set 4 {THROTTLES}=5000 follower.replication.throttled.rate=5000")
-    of_broker, of_topic = settings_at(8, script.world, "4"), settings_at(8, script.world, "orders")
+    script(f"at 3 set 1 {THROTTLES}=5000 follower.replication.throttled.rate=5000")
+    script("at 3 set orders follower.replication.throttled.replicas=0:1")
+    of_broker, of_topic = settings_at(9, script.world, "4"), settings_at(9, script.world, "orders")
     _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), script.world, tmp_path)
     assert (code, err.count("The throttle has been set to 5.0 kB/s from elsewhere")) == (0, 1)
     assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("5000", "2:4")
@@ -199,8 +202,8 @@ def test_a_run_keeps_a_rate_that_is_set_from_elsewhere(option: str, script: Scri
 def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_path: Path) -> None:
     script("steps never\nmove orders 0 +4 -3")
     data, code = run_json("throttle 80MB", script.world, tmp_path)
-    assert (code, data) == (0, {"action": "throttle", "throttle": 80_000_000, "brokers": [1, 2, 3, 4], "partitions": 1})
-    assert {script.world.settings[broker][THROTTLES] for broker in "1234"} == {"80000000"}
+    assert (code, data) == (0, {"action": "throttle", "throttle": 80_000_000, "brokers": [2, 3, 4], "partitions": 1})
+    assert {script.world.settings[broker][THROTTLES] for broker in "234"} == {"80000000"}
     assert script.world.settings["orders"]["follower.replication.throttled.replicas"] == "0:4"
 
 
@@ -344,7 +347,7 @@ def test_the_drain_of_a_disk_is_throttled_while_it_runs(throttle, rate, script, 
     script("dirs 2 /a /b\nsettle")
     run_json("drain 2:/a --plan-file plan.json", script.world, tmp_path)
     rates = []
-    script.world.later(2, lambda: rates.append(script.world.settings["2"].get(DIRECTORY_RATE)))
+    script.world.later(3, lambda: rates.append(script.world.settings["2"].get(DIRECTORY_RATE)))
     data, code = run_json(f"apply plan.json --throttle {throttle} --interval 1", script.world, tmp_path)
     assert (code, data["bytes"], rates) == (0, 3000, [rate])
     assert set_settings(script.world) == {"2": {"cordoned.log.dirs": "/a"}}

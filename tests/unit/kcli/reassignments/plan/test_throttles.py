@@ -49,31 +49,19 @@ def test_throttles_apply_to_current_and_planned_moves() -> None:
 
 
 def test_throttled_replicas_of_topics_are_sorted_as_text() -> None:
-    changes_by_topic = throttles.topic_throttles(throttles.replication_routes(MOVES, TARGETS, REPLICAS))
-    assert {
-        topic.name: {change.name: change.value for change in changes} for topic, changes in changes_by_topic.items()
-    } == {
-        "bar": {LEADERS: "0:2,0:3,0:4", FOLLOWERS: "0:1"},
-        "foo": {
-            LEADERS: "0:1,0:2,0:3,10:1,10:3,1:4,1:5,1:6,2:1,2:2",
-            FOLLOWERS: "0:5,10:9,1:7,1:8,2:3,2:4",
-        },
+    lists = throttles.extended_lists(throttles.replication_routes(MOVES, TARGETS, REPLICAS), {})
+    assert {(key.name, key.config): value for key, value in lists.items()} == {
+        ("bar", LEADERS): "0:2,0:3,0:4",
+        ("bar", FOLLOWERS): "0:1",
+        ("foo", LEADERS): "0:1,0:2,0:3,10:1,10:3,1:4,1:5,1:6,2:1,2:2",
+        ("foo", FOLLOWERS): "0:5,10:9,1:7,1:8,2:3,2:4",
     }
 
 
-def test_each_broker_that_takes_part_gets_both_rates() -> None:
-    changes_by_broker = throttles.broker_throttles(
-        throttles.brokers_on(throttles.replication_routes([], TARGETS[2:], REPLICAS)), 9
-    )
-    assert [
-        (broker, [(c.name, c.value, c.operation) for c in changes]) for broker, changes in changes_by_broker.items()
-    ] == [
-        (
-            ConfigResource("broker", str(broker)),
-            [("leader.replication.throttled.rate", "9", "set"), ("follower.replication.throttled.rate", "9", "set")],
-        )
-        for broker in (1, 2, 3, 4)
-    ]
+def test_a_list_that_would_be_too_long_for_a_config_covers_all_replicas() -> None:
+    route = ReplicationRoute(frozenset({1001, 1002, 1003}), frozenset({1004}))
+    lists = throttles.extended_lists({("t", index): route for index in range(1400)}, {})
+    assert {key.config: value[:6] for key, value in lists.items()} == {LEADERS: "*", FOLLOWERS: "0:1004"}
 
 
 def test_only_explicit_settings_are_leftover_throttles() -> None:

@@ -231,31 +231,33 @@ def test_a_removed_last_known_leader_does_not_lead_again() -> None:
 # -- another one over it
 
 
-def test_a_new_target_removes_the_replicas_added_for_the_old_one() -> None:
+def test_a_new_target_counts_the_replicas_that_are_being_added_as_present() -> None:
+    """Apache Kafka 4.4.0: ReplicationControlManager.changePartitionReassignment."""
     before = moved(moved(image(partition((ZERO, ONE))), TWO, THREE), THREE, FOUR)
     now = before.topics[NAME].partitions[0]
-    assert now.replicas == (THREE, FOUR, ZERO, ONE)
-    assert (now.adding_replicas, now.removing_replicas) == ((THREE, FOUR), (ZERO, ONE))
+    assert now.replicas == (THREE, FOUR, ZERO, ONE, TWO)
+    assert (now.adding_replicas, now.removing_replicas) == ((FOUR,), (ZERO, ONE, TWO))
     back = cancelled(before).topics[NAME].partitions[0]
-    assert (back.replicas, back.adding_replicas, back.removing_replicas) == ((ZERO, ONE), (), ())
+    assert (back.replicas, back.adding_replicas, back.removing_replicas) == ((THREE, ZERO, ONE, TWO), (), ())
 
 
-def test_reassigning_to_the_original_replicas_cancels_the_reassignment() -> None:
+def test_a_reassignment_to_the_original_replicas_waits_until_it_is_cancelled() -> None:
     before = moved(moved(image(partition((ZERO, ONE))), TWO, THREE), ZERO, ONE)
     now = before.topics[NAME].partitions[0]
-    assert (now.replicas, now.adding_replicas, now.removing_replicas) == ((ZERO, ONE), (), ())
+    assert (now.replicas, now.adding_replicas, now.removing_replicas) == ((0, 1, 2, 3), (TWO, THREE), (TWO, THREE))
+    assert cancelled(before).topics[NAME].partitions[0].replicas == (ZERO, ONE)
 
 
-def test_a_new_target_can_keep_a_replica_that_was_being_removed() -> None:
+def test_a_new_target_that_removes_nothing_keeps_the_earlier_removal() -> None:
     before = moved(moved(image(partition((ZERO, ONE))), ZERO, THREE), ZERO, ONE, THREE)
     now = before.topics[NAME].partitions[0]
-    assert (now.replicas, now.adding_replicas, now.removing_replicas) == ((ZERO, ONE, THREE), (THREE,), ())
+    assert (now.replicas, now.adding_replicas, now.removing_replicas) == ((ZERO, ONE, THREE), (THREE,), (ONE,))
 
 
 def test_the_only_in_sync_replica_stays_until_others_are_in_sync() -> None:
     now = moved(only_added_in_sync(), FOUR, FIVE).topics[NAME].partitions[0]
-    assert (now.replicas, now.isr, now.leader) == ((FOUR, FIVE, ZERO, ONE, TWO), (TWO,), TWO)
-    assert (now.adding_replicas, now.removing_replicas) == ((FOUR, FIVE), (ZERO, ONE, TWO))
+    assert (now.replicas, now.isr, now.leader) == ((FOUR, FIVE, ZERO, ONE, TWO, THREE), (TWO,), TWO)
+    assert (now.adding_replicas, now.removing_replicas) == ((FOUR, FIVE), (ZERO, ONE, TWO, THREE))
 
 
 # -- what is refused

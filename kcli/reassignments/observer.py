@@ -1,0 +1,123 @@
+"""Read the part of a cluster that a plan concerns, once for each round of a run."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from kcli.brokers.offered import is_not_offered
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment, Topic, TopicPartition
+from kcli.client.model.moves import LogDirectory, TargetReplicas
+from kcli.errors import Failure
+from kcli.reassignments import queries, throttles
+from kcli.reassignments.layout import cordoned_brokers, query_release, unregistered_brokers
+from kcli.reassignments.plan.controller_rules import Controller
+from kcli.reassignments.plan.observation import Observation
+from kcli.reassignments.plan.partition_status import replicas_if_cancelled
+
+# On average, a round spends one page of DescribeTopicPartitions on looking at the rest of the cluster.
+SURVEYED_PARTITIONS_PER_ROUND = 2_000
+
+
+class Observer:
+    """Reads the plan's partitions in each round, and all others in a *survey*, which is the rarer the more there are.
+
+    surveyed_topics  all topics, as of the last survey; empty without `surveys`
+    """
+
+    def __init__(self, admin: Admin, targets: Sequence[TargetReplicas], *, surveys: bool) -> None:
+        self._admin = admin
+        self._targets = targets
+        self._surveys = surveys
+        self._keys = {target.key for target in targets}
+        self._topic_names = sorted({target.topic for target in targets})
+        self._release = query_release(admin)
+        self._alive = frozenset[int]()
+        self._rounds_to_survey = 0
+        self.surveyed_topics: tuple[Topic, ...] = ()
+
+    def observe(self, finished: Collection[TopicPartition] = (), *, is_suspicious: bool = False) -> Observation:
+        """Raises Failure.
+
+        finished       the partitions whose sizes and log directories do not matter any more
+        is_suspicious  whether the last survey has found trouble, which a second one has to confirm
+        """
+        moves = {(move.topic, move.partition): move for move in self._admin.list_partition_reassignments()}
+        alive = frozenset(broker.id for broker in self._admin.describe_cluster().brokers)
+        self._rounds_to_survey -= 1
+        is_survey = self._surveys and (self._rounds_to_survey <= 0 or is_suspicious or alive != self._alive)
+        self._alive = alive
+        topics = self._survey() if is_survey else self._admin.describe_topics(self._topic_names)
+        partitions = {(topic.name, row.id): row for topic in topics for row in topic.partitions}
+        cluster = Observation(
+            Controller(self._release, alive),
+            partitions={key: partitions[key] for key in self._keys & partitions.keys()},
+            topic_ids={topic.name: topic.id for topic in topics},
+            moves=moves,
+            log_dirs={},
+            configs={},
+            under_replicated=frozenset(_under_replicated(topics, moves) - self._keys) if is_survey else None,
+        )
+        unfinished = [row for row in self._targets if row.key in cluster.partitions and row.key not in finished]
+        replicas = _replicas_to_measure(unfinished, cluster)
+        log_dirs = {broker: self._log_dirs(broker, replicas[broker]) for broker in sorted(replicas.keys() & alive)}
+        # A rate that is set for a move just before its end is meant for the following ones.
+        brokers = {broker for target in self._targets for broker in target.replicas} | replicas.keys()
+        configs, unanswered = throttles.read_throttles(
+            self._admin, brokers & alive, {*self._topic_names, *(topic for topic, _ in moves)}
+        )
+        dead = {broker for target in unfinished for broker in target.replicas} - alive
+        unregistered = unregistered_brokers(self._admin, self._release, dead)
+        return cluster._replace(
+            controller=Controller(self._release, alive, cordoned_brokers(log_dirs), unregistered),
+            log_dirs=log_dirs,
+            configs=configs,
+            silent=frozenset(unanswered).union(broker for broker in log_dirs if log_dirs[broker] is None),
+        )
+
+    def _survey(self) -> tuple[Topic, ...]:
+        self.surveyed_topics = self._admin.describe_topics()
+        count = sum(len(topic.partitions) for topic in self.surveyed_topics)
+        self._rounds_to_survey = count // max(SURVEYED_PARTITIONS_PER_ROUND, len(self._keys))
+        return self.surveyed_topics
+
+    def _log_dirs(self, broker: int, partitions: Collection[TopicPartition]) -> tuple[LogDirectory, ...] | None:
+        try:
+            with self._admin.within(queries.QUERY_TIMEOUT_MS):
+                return self._admin.describe_log_dirs(broker, partitions=partitions)
+        except Failure as failure:
+            if queries.is_transient(failure):
+                return None
+            if is_not_offered(self._admin, failure):
+                return ()
+            raise
+
+
+def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation) -> dict[int, set[TopicPartition]]:
+    """The partitions to ask each broker about: those that the plan copies, and those that others copy beside them."""
+    replicas = defaultdict[int, set[TopicPartition]](set)
+    for target in targets:
+        present = cluster.partitions[target.key].replicas
+        if target.directories or target.key in cluster.moves or not {*target.replicas} <= {*present}:
+            for broker in (*present, *target.replicas):
+                replicas[broker].add(target.key)
+        else:  # the replicas that it drops make room
+            for broker in {*present} - {*target.replicas}:
+                replicas[broker].add(target.key)
+    brokers = {*replicas}
+    for key, move in cluster.moves.items():
+        if not brokers.isdisjoint(move.replicas):
+            for broker in move.replicas:
+                replicas[broker].add(key)
+    return dict(replicas)
+
+
+def _under_replicated(topics: Iterable[Topic], moves: Mapping[TopicPartition, Reassignment]) -> set[TopicPartition]:
+    """The partitions with a replica that is not in sync, apart from those that are being added."""
+    keys = set()
+    for topic in topics:
+        for partition in topic.partitions:
+            if len(partition.isr) < len(partition.replicas):
+                move = moves.get((topic.name, partition.id))
+                if move is None or not {*replicas_if_cancelled(move)} <= {*partition.isr}:
+                    keys.add((topic.name, partition.id))
+    return keys

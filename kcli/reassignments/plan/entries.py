@@ -1,0 +1,109 @@
+"""How a run relates to the earlier entries of the journal. The entries are those of one cluster, the newest first."""
+
+from collections.abc import Mapping, Sequence
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan.throttle_claims import Claims
+
+Entries = Sequence[RecordedReassignment]
+
+
+def plan_of(entry: RecordedReassignment) -> ReassignmentPlan:
+    former = {target.key: target.replicas for target in entry.former}
+    return ReassignmentPlan(entry.plan, entry.cluster_id, former, entry.cordons, entry.topic_ids or {}, entry.max_disk)
+
+
+def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:
+    """The way back to the replicas before an entry."""
+    targets = entry.former
+    if not any(target.directories for target in entry.plan):
+        # The plan named no log directories, so brokers choose them again.
+        targets = tuple(target._replace(log_dirs=(ANY,) * len(target.replicas)) for target in targets)
+    planned = {target.key: target.replicas for target in entry.plan}
+    return ReassignmentPlan(
+        targets, entry.cluster_id, planned, topic_ids=entry.topic_ids or {}, max_disk=entry.max_disk
+    )
+
+
+def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
+    """The entry that a rollback undoes, as far as the rollback tells: for one that has been deleted."""
+    return rollback._replace(id=rollback.undoes or "", plan=rollback.former, former=rollback.plan, claims={})
+
+
+def _last_about(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
+    """The last entry that concerns a partition of the plan, or what it cordons."""
+    keys = {target.key for target in plan.targets}
+    for entry in entries:
+        if any(target.key in keys for target in entry.plan) or (plan.cordons and entry.cordons == plan.cordons):
+            return entry
+    return None
+
+
+def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) -> RecordedReassignment | None:
+    """The entry of an earlier attempt at this plan, if it has left something to do."""
+    entry = _last_about(entries, plan)
+    if entry is None or (entry.outcome == "done" and not entry.claims) or (undoes and entry.undoes != undoes):
+        return None
+    # A run may have named more log directories than its plan.
+    has_directories = plan.directories.items() <= ReassignmentPlan(entry.plan).directories.items()
+    has_replicas = {target[:3] for target in entry.plan} == {target[:3] for target in plan.targets}
+    return entry if has_directories and has_replicas else None
+
+
+def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
+    """The entry of an unfinished drain that was typed again. Its new plan has only the partitions that are left."""
+    entry = _last_about(entries, plan)
+    is_same_drain = entry and plan.cordons and entry.cordons == plan.cordons and entry.outcome != "done"
+    return entry if entry and is_same_drain and not any(other.undoes == entry.id for other in entries) else None
+
+
+def continuation(
+    earlier: RecordedReassignment, entry: RecordedReassignment, *, is_same_plan: bool
+) -> RecordedReassignment:
+    """An earlier entry that is in progress again. What it has recorded of the time before it remains."""
+    return earlier._replace(
+        outcome=None,
+        plan=earlier.plan if is_same_plan else _merged(earlier.plan, entry.plan),
+        former=tuple(sorted(_merged(entry.former, earlier.former))),
+        cordons=entry.cordons or earlier.cordons,
+        former_cordons={**entry.former_cordons, **earlier.former_cordons},
+        topic_ids={**(entry.topic_ids or {}), **(earlier.topic_ids or {})},
+        max_disk=entry.max_disk,
+    )
+
+
+def _merged(targets: Sequence[TargetReplicas], preferred: Sequence[TargetReplicas]) -> tuple[TargetReplicas, ...]:
+    """The partitions of both. Where they overlap, `preferred` applies."""
+    keys = {target.key for target in preferred}
+    return (*(target for target in targets if target.key not in keys), *preferred)
+
+
+def cordons_to_restore(entries: Entries, undone: RecordedReassignment) -> Cordons:
+    """The cordons from before kcli's own: those of this entry, and of others on the brokers that get replicas back."""
+    planned = {target.key: target.replicas for target in undone.plan}
+    receivers = {broker for row in undone.former for broker in row.replicas if broker not in planned.get(row.key, ())}
+    rolled_back = {entry.undoes for entry in entries if entry.outcome == "done"}
+    cordons = {
+        broker: paths
+        for entry in reversed(entries)
+        if entry.id not in rolled_back
+        for broker, paths in entry.former_cordons.items()
+        if broker in receivers
+    }
+    return {**cordons, **undone.former_cordons}
+
+
+def former_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) -> dict[TopicPartition, Replicas]:
+    """These replicas, in the order from before the unfinished entry that is moving them, if there is one."""
+    last = {row.key: (entry, row.replicas) for entry in reversed(entries) for row in entry.former if row.key in present}
+    orders = {
+        key: order for key, (entry, order) in last.items() if entry.outcome != "done" and {*order} == {*present[key]}
+    }
+    return {**present, **orders}
+
+
+def unreleased_claims(entries: Entries) -> Claims:
+    """For each throttle, the last claim that an entry still holds."""
+    return {key: claim for entry in reversed(entries) for key, claim in entry.claims.items()}

@@ -1,0 +1,143 @@
+"""What a run concludes from its first observation: whether the plan fits the cluster, its goal, and its order."""
+
+from collections.abc import Collection, Iterable
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ALL_LOG_DIRS, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
+from kcli.reassignments.model import Replicas
+from kcli.reassignments.plan import checks, disk_order, entries
+from kcli.reassignments.plan.controller_rules import find_obstacle
+from kcli.reassignments.plan.copies import Copy
+from kcli.reassignments.plan.copies_in_flight import copies_in_flight, partition_sizes
+from kcli.reassignments.plan.observation import Observation
+from kcli.reassignments.plan.reconcile import Goal, is_moving_to, missing_reason
+
+
+def can_resume(plan: ReassignmentPlan, entry: RecordedReassignment, cluster: Observation) -> bool:
+    """Whether the entry still tells where the partitions came from. Not if others have moved all of them since."""
+    if plan.former:
+        return True
+    recorded = entries.plan_of(entry)
+    replicas = _present_replicas(recorded, cluster)
+    return len(checks.changed_partitions(recorded, replicas)) < len(replicas)
+
+
+def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
+    """A plan with what its first attempt has recorded."""
+    recorded = entries.plan_of(entry)
+    return plan._replace(
+        targets=recorded.targets,
+        former=plan.former or recorded.former,
+        topic_ids={**recorded.topic_ids, **plan.topic_ids},
+        max_disk=recorded.max_disk or plan.max_disk,
+    )
+
+
+def _existing_targets(plan: ReassignmentPlan, cluster: Observation) -> list[TargetReplicas]:
+    return [target for target in plan.targets if not missing_reason(target.key, plan.topic_ids, cluster)]
+
+
+def _present_replicas(plan: ReassignmentPlan, cluster: Observation) -> dict[TopicPartition, Replicas]:
+    return {target.key: cluster.replicas(target.key) for target in _existing_targets(plan, cluster)}
+
+
+def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_begun: bool) -> Goal:
+    """Raises Failure: others have changed partitions of the plan, or are moving them elsewhere.
+
+    force     take those partitions over
+    is_begun  the plan resumes or undoes an entry. Then such partitions fail alone, unless there are no others to move
+    """
+    replicas = _present_replicas(plan, cluster)
+    targets = _existing_targets(plan, cluster)
+    elsewhere = {
+        target.key: destination
+        for target in targets
+        if (destination := cluster.destination(target.key)) and not is_moving_to(target, cluster)
+    }
+    # A move to the replicas before the plan is no conflict: this plan is its rollback.
+    conflicts = [
+        (target.key, target.replicas, elsewhere[target.key])
+        for target in targets
+        if target.key in elsewhere and elsewhere[target.key] not in (target.replicas, plan.former.get(target.key))
+    ]
+    changed = checks.changed_partitions(plan, replicas)
+    foreign = set() if force else {key for key, _, _ in (*conflicts, *changed)}
+    unfinished = {row.key for row in targets if row.key in cluster.moves or replicas[row.key] != row.replicas}
+    if foreign and not (is_begun and unfinished - foreign):
+        raise checks.stale_plan(changed) if changed else checks.conflicting_plan(sorted(conflicts))
+    to_cancel = {key: destination for key, destination in elsewhere.items() if key not in foreign}
+    if force or is_begun:
+        to_cancel |= {key: replicas[key] for key in _relocating_elsewhere(targets, cluster) - to_cancel.keys()}
+    origins = {key: plan.former.get(key, ()) if key in foreign else replicas[key] for key in replicas}
+    return Goal(
+        origins,
+        former={key: plan.former.get(key, replicas[key]) for key in replicas},
+        topic_ids={**{topic: cluster.topic_ids[topic] for topic, _ in cluster.partitions}, **plan.topic_ids},
+        to_cancel=to_cancel,
+        alive_at_start=frozenset(cluster.controller.alive),
+    )
+
+
+def _relocating_elsewhere(targets: Iterable[TargetReplicas], cluster: Observation) -> set[TopicPartition]:
+    futures = disk_order.replica_places(cluster.log_dirs, future=True)
+    return {
+        target.key
+        for target in targets
+        for broker, path in target.directories.items()
+        if futures.get((*target.key, broker), (path, 0))[0] != path
+    }
+
+
+def check_brokers(plan: ReassignmentPlan, goal: Goal, cluster: Observation, registered: Collection[int]) -> None:
+    """Raise Failure if the plan names a broker that nobody knows, or if every move needs one that is not alive."""
+    if goal.to_cancel or any(is_moving_to(target, cluster) for target in plan.targets):
+        return
+    alive = cluster.controller.alive
+    moves = [row for row in _existing_targets(plan, cluster) if cluster.replicas(row.key) != row.replicas]
+    controller = cluster.controller._replace(cordoned=())
+    obstacles = [find_obstacle(controller, cluster.replicas(row.key), row.replicas) for row in moves]
+    dead = {obstacle.broker for obstacle in obstacles if obstacle}
+    unknown = dead - {*registered, *(broker for row in cluster.partitions.values() for broker in row.replicas)}
+    if unknown and not plan.former:
+        raise checks.dead_broker(min(unknown), alive, registered)
+    if dead and all(obstacles):
+        raise checks.dead_broker(min(dead), alive, registered)
+
+
+def safe_targets(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> tuple[TargetReplicas, ...]:
+    """The targets in a safe order. Raises Failure if there is none, unless some of them are moving already."""
+    replicas = _present_replicas(plan, cluster)
+    sizes = partition_sizes(cluster)
+    log_dirs = cluster.log_dirs
+    begun = [target for target in plan.targets if target.key in replicas and is_moving_to(target, cluster)]
+    others = [target for target in plan.targets if target.key in replicas and not is_moving_to(target, cluster)]
+    spaces = copies_in_flight(cluster, sizes).spaces
+    others = disk_order.choose_directories(others, replicas, sizes, log_dirs, spaces, goal.max_disk)
+    order = disk_order.safe_order(disk_order.disk_uses(others, replicas, sizes, log_dirs), spaces, goal.max_disk)
+    if not (begun or goal.to_cancel):
+        order.check(goal.max_disk)
+    blocked = [target for target in others if target.key in order.blocked]
+    return (*begun, *order.targets, *blocked, *(target for target in plan.targets if target.key not in replicas))
+
+
+def with_cordons(cluster: Observation, cordons: Cordons) -> Observation:
+    """The cluster as it will be when its brokers have these cordons."""
+    log_dirs = {
+        broker: tuple(row._replace(is_cordoned=row.path in paths or ALL_LOG_DIRS in paths) for row in directories)
+        for broker, paths in cordons.items()
+        if (directories := cluster.log_dirs.get(broker))
+    }
+    opened = {broker for broker in log_dirs if disk_order.open_paths(log_dirs, broker)}
+    controller = cluster.controller._replace(cordoned={*cluster.controller.cordoned} - opened)
+    return cluster._replace(controller=controller, log_dirs={**cluster.log_dirs, **log_dirs})
+
+
+def unmeasured_brokers(copies: Iterable[Copy], cluster: Observation, *, is_limit_given: bool) -> list[int]:
+    """The receivers whose disks cannot be checked. Brokers before Kafka 3.3 count only if the user has set a limit."""
+    measured = {broker for broker, _ in disk_order.disk_spaces(cluster.log_dirs)}
+    receivers = {broker for copy in copies for broker in copy.receivers} - measured
+    return sorted(
+        broker
+        for broker in receivers
+        if cluster.log_dirs.get(broker) == () or (is_limit_given and cluster.log_dirs.get(broker))
+    )

@@ -1,0 +1,59 @@
+"""Stop moves in progress, whoever has started them: the loop of run.py, with the present replicas as its goal."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment
+from kcli.client.model.moves import ANY, RecordedReassignment, ReplicaKey, TargetReplicas
+from kcli.reassignments import journal, throttles
+from kcli.reassignments.journal import JOURNAL
+from kcli.reassignments.observer import Observer
+from kcli.reassignments.plan import entries, throttle_claims
+from kcli.reassignments.plan.partition_status import replicas_if_cancelled
+from kcli.reassignments.plan.reconcile import Decision, Goal, RunState
+from kcli.reassignments.plan.throttle_claims import Throttle
+from kcli.reassignments.run import Run
+
+INTERVAL_MS = 100
+
+
+class Stop(NamedTuple):
+    """The run that stops some moves, and the journal's entries from before it."""
+
+    run: Run
+    history: Sequence[RecordedReassignment]
+
+    def end(self, admin: Admin) -> throttles.ClearedThrottles:
+        """Record which entries were stopped, and restore their throttles."""
+        cancelled = {*self.run.cancelled}
+        for entry in self.history:
+            keys = {target.key for target in entry.plan}
+            if entry.outcome != "done" and not cancelled.isdisjoint(keys):
+                JOURNAL.complete(entry.id, outcome="stopped")
+            cancelled -= keys
+        return self.run.cleared.together_with(throttles.release_entries(admin, self.history))
+
+
+def begin_stop(admin: Admin, moves: Sequence[Reassignment], relocating: Mapping[ReplicaKey, str]) -> Stop:
+    """Prepare to cancel these moves; `relocating` has the directories that replicas are leaving."""
+    history = journal.recent_entries(admin.cluster_id())
+    names = sorted({move.topic for move in moves} | {topic for topic, _, _ in relocating})
+    topics = admin.describe_topics(names)
+    replicas = {(topic.name, row.id): row.replicas for topic in topics for row in topic.partitions}
+    present = {key[:2]: replicas[key[:2]] for key in relocating if key[:2] in replicas}
+    present |= {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
+    # A cancellation changes the order of the replicas, and with it the preferred leader.
+    targets = tuple(
+        TargetReplicas(*key, order, tuple(relocating.get((*key, broker), ANY) for broker in order))
+        for key, order in sorted(entries.former_orders(history, present).items())
+    )
+    observer = Observer(admin, targets, surveys=False)
+    cluster = observer.observe()
+    destinations = {key: cluster.destination(key) or present[key] for key in present}
+    goal = Goal(present, topic_ids=cluster.topic_ids, to_cancel=destinations, may_copy=False, elect=False)
+    configs, _ = throttles.read_throttles(admin, cluster.controller.alive, names)
+    claims = throttle_claims.claims_of_listed_moves(moves, configs, {broker for _, _, broker in relocating})
+    foreign_claims = {key: claims[key] for key in claims.keys() - entries.unreleased_claims(history).keys()}
+    state = RunState(targets, Throttle(claims=foreign_claims, seen=configs))
+    return Stop(Run(admin, observer, goal, Decision(state), partitions=replicas.keys()), history)

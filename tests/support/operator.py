@@ -1,0 +1,98 @@
+"""A person who runs reassignments round by round, on a machine with a journal of its own.
+
+The tests own the clock, so several operators can take turns, and a run can be killed between any two requests.
+"""
+
+import contextlib
+import io
+import os
+from unittest import mock
+
+import click
+
+from kcli.commands.reassign_partitions.rollback import plan_rollback
+from kcli.errors import Failure
+from kcli.reassignments import journal, stopping, throttles
+from kcli.reassignments.batches import ApplyOptions, Job, Task
+from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
+from kcli.reassignments.stop_requests import Stopped
+
+DEFAULTS = ApplyOptions()
+
+
+class Operator:
+    """`output` has the lines of standard error, and `report` the result of the last run that has ended."""
+
+    def __init__(self, admin, home):
+        self.admin = admin
+        self.home = home
+        self.output = []
+        self.report = None
+        self.job = None
+        self.run = None
+
+    @contextlib.contextmanager
+    def machine(self):
+        stderr = io.StringIO()
+        with (
+            mock.patch.dict(os.environ, XDG_STATE_HOME=str(self.home)),
+            click.Context(click.Command("reassign")),
+            contextlib.redirect_stderr(stderr),
+        ):
+            try:
+                yield
+            finally:
+                self.output += stderr.getvalue().splitlines()
+
+    def apply(self, plan, options=DEFAULTS, task=None, write_rates=None):
+        """Begin a run. Raises Failure: the plan is rejected."""
+        self.report = None
+        with self.machine():
+            job = Job(self.admin, plan, options, task or Task())
+            job.use_write_rates(write_rates or {})
+            self.run = job.begin()
+            self.job = job
+
+    def roll_back(self, options=DEFAULTS, write_rates=None):
+        with self.machine():
+            plan, task = plan_rollback(self.admin.cluster_id(), None)
+        self.apply(plan, options, task, write_rates)
+
+    def stop(self):
+        """Begin `kcli reassign stop`. Its report is the throttles that it has restored."""
+        with self.machine():
+            moves = self.admin.list_partition_reassignments()
+            self.job = stopping.begin_stop(self.admin, moves, log_dir_moves_in_progress(self.admin))
+            self.run = self.job.run
+
+    def step(self, now_ms):
+        """Play a round, if a run is in progress. Returns whether there is none afterwards."""
+        if self.run is not None:
+            with self.machine():
+                try:
+                    if self.run.step(now_ms):
+                        self._end(None)
+                except Failure as failure:
+                    self.output.append(failure.message)
+                    self._end(failure)
+        return self.run is None
+
+    def interrupt(self):
+        with self.machine():
+            self._end(Stopped(130))
+
+    def kill(self):
+        self.job = self.run = None
+
+    def entries(self):
+        with self.machine():
+            return journal.recent_entries(self.admin.cluster_id())
+
+    def clear_leftovers(self):
+        with self.machine():
+            return throttles.unthrottle_leftovers(self.admin, dry_run=False)
+
+    def _end(self, cause):
+        job, run = self.job, self.run
+        self.kill()
+        self.report = job.end(self.admin) if isinstance(job, stopping.Stop) else job.end(run, cause)
