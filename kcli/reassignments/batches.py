@@ -9,7 +9,7 @@ from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, 
 from kcli.command_line import dry_runs, prompts, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.progress import print_message, write_stderr
-from kcli.errors import Failure, Setup
+from kcli.errors import ClusterChanged, Failure, Setup
 from kcli.reassignments import cordons, journal, queries, render, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
 from kcli.reassignments.journal import AUTO, JOURNAL
@@ -359,7 +359,9 @@ class Job:
 
     def _outcome(self, run: Run, cause: Stopped | Failure | None) -> str:
         if cause is not None:
-            return "interrupted" if isinstance(cause, Stopped) else "failed"
+            # Without a rejection, it is open what the cluster has done.
+            is_open = isinstance(cause, Stopped | ClusterChanged) or queries.is_transient(cause)
+            return "interrupted" if is_open else "failed"
         if run.state.under_replicated or run.state.given_up:
             return "stopped"
         return "failed" if run.state.failed.keys() - run.decision.skipped.keys() or self._failures else "done"

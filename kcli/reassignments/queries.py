@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterable, Mapping
 
+from kcli.changes.outcomes import UNCERTAIN
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic, TopicPartition
 from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
@@ -15,19 +16,12 @@ from kcli_protocol.errors import ErrorCode
 MAX_NAMED = 20  # partitions in a message
 # A broker that does not answer must not keep a run from watching the cluster for long.
 QUERY_TIMEOUT_MS = 10_000
-TRANSIENT_ERRORS = frozenset(
-    {
-        ErrorCode.REQUEST_TIMED_OUT,
-        ErrorCode.NETWORK_EXCEPTION,
-        ErrorCode.NOT_CONTROLLER,
-        ErrorCode.NOT_LEADER_OR_FOLLOWER,
-        ErrorCode.LEADER_NOT_AVAILABLE,
-        ErrorCode.BROKER_NOT_AVAILABLE,
-        ErrorCode.REPLICA_NOT_AVAILABLE,
-        ErrorCode.THROTTLING_QUOTA_EXCEEDED,
-        ErrorCode.UNKNOWN_SERVER_ERROR,
-    }
-)
+TRANSIENT_ERRORS = UNCERTAIN | {
+    ErrorCode.LEADER_NOT_AVAILABLE,
+    ErrorCode.BROKER_NOT_AVAILABLE,
+    ErrorCode.REPLICA_NOT_AVAILABLE,
+    ErrorCode.THROTTLING_QUOTA_EXCEEDED,
+}
 
 
 def is_transient(failure: Failure) -> bool:

@@ -3,11 +3,12 @@
 import click
 
 from kcli.changes import change_history
+from kcli.changes.undo import warn_of_unchecked_topics
 from kcli.client.admin import Admin
+from kcli.client.model import ZERO_ID
 from kcli.client.model.moves import NO_CORDONS, ReassignmentPlan
 from kcli.command_line import options
 from kcli.command_line.options import Given
-from kcli.command_line.progress import print_message
 from kcli.reassignments import batches, journal, render
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.journal import JOURNAL
@@ -56,8 +57,8 @@ def plan_rollback(cluster_id: str | None, entry_id: str | None) -> tuple[Reassig
         earlier = change_history.last_in_effect(JOURNAL.newest_first(cluster_id))
         change_history.explain_undone(("reassign", "rollback"), entry, earlier, render.entry)
         former_cordons = NO_CORDONS
-    if undone.topic_ids is None and undone.plan:
-        print_message("This entry is from an earlier version: kcli cannot check whether its topics were replaced.")
+    if undone.plan and (undone.topic_ids is None or ZERO_ID in undone.topic_ids.values()):
+        warn_of_unchecked_topics(sorted({target.topic for target in undone.plan}), undone.id)
     return entries.rollback_plan(undone), Task(("rollback",), undone, title, former_cordons=former_cordons)
 
 
