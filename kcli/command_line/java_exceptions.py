@@ -31,7 +31,7 @@ BY_MESSAGE = {
     r"For input string:": "java.lang.NumberFormatException",
     r"Unable to read file": "java.io.IOException",
     r".* is an invalid regex": RUNTIME,
-    r"Invalid value .* for configuration|Invalid url in|Missing required configuration": CONFIG,
+    r"(?:\S+: )?(?:Invalid value .* for configuration|Invalid url in|Missing required configuration)": CONFIG,
     r"Text cannot be parsed to a Duration": "java.time.format.DateTimeParseException",
     r"Partition replica lists may not contain duplicate|Not authorized to perform leader election": COMMAND_FAILED,
     r"Partition \d+ has different replication factor": OPERATION_FAILED,
@@ -45,9 +45,11 @@ BY_MESSAGE = {
     r"The given topic name '' cannot": f"{ERRORS}InvalidTopicException",
     r"File does not exist or empty file|Invalid property:|expected a string in format": ILLEGAL_ARGUMENT,
     r"The option \S+ is only supported|No \S+ .*(?:dynamic voter|could be found)|No feature:": ILLEGAL_ARGUMENT,
+    r"No enum constant": ILLEGAL_ARGUMENT,
+    r"Corrupt (?:time )?index found": "org.apache.kafka.storage.internals.log.CorruptIndexException",
     r"Invalid cluster\.id in|Stored node id \d+ doesn't match|Can't parse feature": RUNTIME,
     r"One and only one of the following|Missing required option\(s\): (?:election|partition)": COMMAND_FAILED,
-    r"To use the idempotent producer|You must set either bootstrap": CONFIG,
+    r"To use the idempotent producer|You must set either bootstrap|\S+ cannot be set when group\.protocol": CONFIG,
     r"Topic \S+ not present in metadata": TIMEOUT,
 }
 

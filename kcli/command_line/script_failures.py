@@ -169,7 +169,7 @@ TOOLS = {
         {Kind.REMOTE: Layout(out="Executing records delete operation\nerror: {exception}")},
         default=java.COMMAND_FAILED,
     ),
-    "dump-log": Tool(UNCAUGHT),
+    "dump-log": Tool(UNCAUGHT, default=java.RUNTIME),
     "e2e-latency": Tool(UNWRAPPED, {"": "Timeout expired while fetching topic metadata"}),
     "features": Tool(Layout(err="{caught}"), _first_call("describeFeatures")),
     "get-offsets": Tool(Layout(err="Error occurred: {caught}\n{trace}"), _first_call("listTopics")),
@@ -182,11 +182,16 @@ TOOLS = {
     ),
     "log-dirs": Tool(PLAIN, _first_call("listNodes")),
     "metadata-quorum": Tool(PLAIN, _first_call("listNodes")),
+    "metadata-shell": Tool(Layout(err="Unexpected error: {exception}")),
     "producer-perf-test": Tool(UNCAUGHT, NO_METADATA, {Kind.REMOTE: Layout(NO_RECORDS_SENT, "{exception}")}),
     "reassign-partitions": Tool(
         Layout(out="Error: {caught}\n{trace}\n"), _first_call("listPartitionReassignments"), default=java.COMMAND_FAILED
     ),
     "replica-verification": Tool(PLAIN, _first_call("listTopics")),
+    "server-start": Tool(
+        Layout("{ERROR} Exiting Kafka due to fatal exception (kafka.Kafka$)\n{exception}", "{whole}"),
+        default=java.RUNTIME,
+    ),
     "share-consumer-perf-test": CONSUMER_PERF_TEST,
     "share-groups": _groups_tool("share"),
     "storage": Tool(UNCAUGHT),

@@ -19,6 +19,7 @@ RECORDS_FOR_SCRIPTS = ["topics"]
 if IS_THOROUGH:
     RECORDS_FOR_SCRIPTS += [
         "acls", "broker-api-versions", "client-metrics", "configs", "console", "consumer-groups", "delegation-tokens",
+        "connect-internal-topics", "e2e-latency", "verifiable-consumer", "verifiable-share-consumer",
         "delete-records", "features", "get-offsets", "groups", "leader-election", "log-dirs", "perf", "quorum",
         "reassign-partitions", "share-offsets", "storage", "streams-application-reset", "transactions",
     ]  # fmt: skip
