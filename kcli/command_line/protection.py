@@ -52,6 +52,10 @@ class CommandGuard:
         self._connection = connection._replace(pin=pin)
         return self._connection
 
+    @property
+    def connection(self) -> Connection | None:
+        return self._connection
+
     def approve_change(self, connection: Connection | None, registry: RegistryIdentity | None) -> None:
         self.approve(self.mark_of(connection, registry))
 
@@ -110,6 +114,11 @@ def guarding(call: click.Context) -> Iterator[None]:
 def use_connection(connection: Connection) -> Connection:
     """Tell the guard which cluster the questions and journal entries of the running command are about."""
     return guard.current.use(connection) if isinstance(guard.current, CommandGuard) else connection
+
+
+def current_connection() -> Connection | None:
+    """The cluster of the running command."""
+    return guard.current.connection if isinstance(guard.current, CommandGuard) else None
 
 
 def current_mark() -> "Mark | None":

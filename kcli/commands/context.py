@@ -27,9 +27,10 @@ SET_EXAMPLES = """
     kcli context set prod --bootstrap-server a:9092 --command-config prod.properties
     kcli context set prod --read-only
     kcli context set prod --protected
+    kcli context set prod --placement-rules placement.json
     kcli context set prod --writable
 """
-SHOWN_KEYS = (*contexts.SOURCE_KEYS, contexts.PROTECTION)
+SHOWN_KEYS = (*contexts.SOURCE_KEYS, contexts.PLACEMENT_RULES, contexts.PROTECTION)
 MARK_OPTIONS = ("read-only", "protected", "writable")
 # A cluster that is down must not keep the user from marking it.
 LOOKUP_TIMEOUT_MS = 3_000
@@ -58,6 +59,9 @@ def list_() -> Report:
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The brokers of the cluster.")
 @click.option("--command-config", metavar="FILE", help="Client properties file with the login of the cluster.")
 @click.option("--schema-registry", metavar="URL", help="The schema registry of the cluster; an empty text removes it.")
+@click.option(
+    "--placement-rules", metavar="FILE", help="The rules that 'kcli reassign' plans by; an empty string removes them."
+)
 @click.option("--read-only", is_flag=True, help="Refuse every change of the cluster, also produces and commits.")
 @click.option("--protected", is_flag=True, help="Ask for the context's name before a change; a script needs --yes.")
 @click.option("--writable", is_flag=True, help="Lift --read-only or --protected.")
@@ -67,6 +71,7 @@ def set_(
     bootstrap_server: str | None,
     command_config: str | None,
     schema_registry: str | None,
+    placement_rules: str | None,
     read_only: bool,
     protected: bool,
     writable: bool,
@@ -78,6 +83,8 @@ def set_(
     if not name.strip():
         raise Usage("A context needs a name.")
     given = _source_settings(bootstrap_server, command_config, schema_registry)
+    if placement_rules is not None:
+        given[contexts.PLACEMENT_RULES] = placement_rules and _checked_rules(placement_rules)
     if read_only or protected:
         given[contexts.PROTECTION] = marks.READ_ONLY if read_only else marks.PROTECTED
     if writable:
@@ -114,6 +121,15 @@ def _source_settings(
     if schema_registry is not None:
         given["schema-registry"] = _registry_address(schema_registry.strip())
     return given
+
+
+def _checked_rules(path: str) -> str:
+    """The absolute path of a file of placement rules. Raises Setup: it is invalid."""
+    from kcli.files import documents  # only this option needs the schemas
+
+    path = os.path.abspath(os.path.expanduser(path))
+    documents.load(path, "placement-rules")
+    return path
 
 
 def _remember_cluster_id(name: str, settings: Mapping[str, str]) -> str | None:

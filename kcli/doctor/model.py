@@ -12,7 +12,7 @@ from kcli.client.model.moves import LogDirectory, RecordedReassignment
 from kcli.client.model.quotas import Entity
 from kcli.client.model.transactions import BlockingTransaction, HangingTransaction
 from kcli.groups.plan.stuck import StuckPartition
-from kcli.reassignments.plan.controller_rules import Release
+from kcli.reassignments.model import Policy, Release
 
 CRITICAL, WARNING, NOTE = "critical", "warning", "note"
 SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
@@ -204,6 +204,7 @@ class Snapshot(NamedTuple):
     share_version          the level of the feature share.version, if there are such groups
     faults                 the active fault rules, if this is a local cluster
     throttle_owners        the entries of this machine's journal of reassignments that have not restored their throttles
+    policy                 the placement rules of the context, and the brokers that were demoted from this machine
     not_offered            the parts of the snapshot that this cluster does not offer, as managed services do not
     start_commands         for each node of a local cluster that has no process, the command that starts it
     unknown                the parts of the snapshot that could not be read, with the reasons
@@ -243,6 +244,7 @@ class Snapshot(NamedTuple):
     start_commands: Mapping[int, tuple[str, ...]] = {}
     throttle_owners: tuple[RecordedReassignment, ...] = ()
     not_offered: tuple[str, ...] = ()
+    policy: Policy = Policy()
     unknown: Mapping[str, Sequence[str]] = {}
     earlier: EarlierSnapshots = NO_EARLIER_SNAPSHOTS
 

@@ -24,8 +24,8 @@ from kcli.doctor.topic_use import topic_use
 from kcli.errors import Failure, Refused
 from kcli.reassignments import journal
 from kcli.reassignments.layout import query_release
+from kcli.reassignments.model import Release
 from kcli.reassignments.plan import throttles
-from kcli.reassignments.plan.controller_rules import Release
 from kcli.reassignments.rates import write_rates
 from kcli.topics.plan import transactions
 from kcli.topics.plan.selection import MIN_ISR, combine_descriptions

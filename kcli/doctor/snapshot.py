@@ -19,7 +19,9 @@ from kcli.cluster import default_cluster
 from kcli.command_line import unknown
 from kcli.doctor import local_faults, plan, queries, reachability
 from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
+from kcli.doctor.plan.layout import replica_layout
 from kcli.errors import Failure, Refused
+from kcli.reassignments.policy import standing_policy
 from kcli_protocol.errors import ErrorCode
 
 # A broker that does not answer must not delay what the others report.
@@ -105,10 +107,20 @@ def take_snapshot(
             snapshot = answer.update(snapshot)
             problems[part] = answer.problems
             not_offered += answer.not_offered
-    return snapshot._replace(
+    snapshot = snapshot._replace(
         not_offered=tuple(part for part in (*_hidden_replicas(snapshot), *not_offered) if part in parts),
         unknown={part: problems[part] for part in plan.OPTIONAL_PARTS if problems.get(part)},
     )
+    return _with_policy(snapshot, connection) if plan.PLACEMENT in parts else snapshot
+
+
+def _with_policy(snapshot: Snapshot, connection: Connection) -> Snapshot:
+    """What the operator has chosen is no finding: a demoted broker without leaders, or a topic bound to one rack."""
+    try:
+        policy = standing_policy(connection, snapshot.cluster and snapshot.cluster.id, replica_layout(snapshot))
+    except Failure as failure:
+        return snapshot._replace(unknown={**snapshot.unknown, "placement rules": (failure.message.rstrip("."),)})
+    return snapshot._replace(policy=policy)
 
 
 def _hidden_replicas(snapshot: Snapshot) -> tuple[str, ...]:

@@ -129,7 +129,7 @@ class _Preview:
             for resource, settings in settings_after.items()
             if resource.section == TOPICS and (count := settings.get(MIN_ISR))
         }
-        effects = preview(current.layout, moves, min_isr=min_isr, disks=current.layout.disks)
+        effects = preview(current.layout, moves, min_isr=min_isr)
         self._warnings += [*effects.warnings, *copy_warnings(current.layout, moves)]
         by_topic = costs.of_moves(current.layout, moves)
         return {change.key: by_topic[change.resource.name] for change in changes if change.resource.name in by_topic}

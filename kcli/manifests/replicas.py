@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.command_line.progress import print_message
+from kcli.command_line.protection import current_connection
 from kcli.errors import Failure
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
@@ -13,6 +14,7 @@ from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, Placement
 from kcli.reassignments.plan.replica_placement import place_replicas
+from kcli.reassignments.policy import standing_policy
 from kcli.reassignments.render_batches import names as partition_names
 from kcli.report import Report
 
@@ -32,7 +34,9 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
         raise Failure(f"Replicas cannot change before another reassignment has ended: {partition_names(others)}")
     brokers = frozenset(current.layout.brokers)
     placements = {key: Placement(brokers, factors[key[0]]) for key in current.layout.partitions if key[0] in factors}
-    moves = place_replicas(current.layout.after(begun), {key: placements[key] for key in placements.keys() - begun})
+    policy = standing_policy(current_connection(), current.cluster_id, current.layout)
+    layout = current.layout.after(begun)._replace(policy=policy)
+    moves = place_replicas(layout, {key: placements[key] for key in placements.keys() - begun})
     before = {key: tuple(b for b in move.replicas if b not in move.adding) for key, move in in_progress.items()}
     return current._replace(layout=current.layout.after(before)), moves | begun
 

@@ -13,14 +13,13 @@ from kcli.errors import ClusterChanged, Failure, Setup
 from kcli.reassignments import cordons, journal, queries, render, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
 from kcli.reassignments.journal import AUTO, JOURNAL
-from kcli.reassignments.model import ReplicaMove
+from kcli.reassignments.model import MAX_DISK, ReplicaMove
 from kcli.reassignments.observer import Observer
 from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan import checks, disk_order, entries, first_look, reconcile, throttle_claims
 from kcli.reassignments.plan.auto_throttle import AutoThrottle
 from kcli.reassignments.plan.copies import Copy, busiest_writes, throttle_warnings
 from kcli.reassignments.plan.copies_in_flight import partition_sizes
-from kcli.reassignments.plan.disk_order import MAX_DISK
 from kcli.reassignments.plan.next_batch import Pace
 from kcli.reassignments.plan.reconcile import Goal, RunState
 from kcli.reassignments.plan.throttle_claims import Throttle
@@ -311,6 +310,7 @@ class Job:
             cordons=self._plan.cordons,
             former_cordons={change.broker: change.before for change in new_cordons},
             of_manifest=task.of_manifest,
+            demoted=self._plan.demoted,
             max_disk=self._goal.max_disk,
         )
         earlier = self._continued_entry()

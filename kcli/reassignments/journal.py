@@ -55,6 +55,7 @@ def save(entry: RecordedReassignment) -> str | None:
         "plan": render.document(entry.plan),
         "former": render.document(entry.former),
         **({"of_manifest": True} if entry.of_manifest else {}),
+        **({"demoted": [*entry.demoted]} if entry.demoted else {}),
         "cordons": cordons_document(entry.cordons),
         "former_cordons": cordons_document(entry.former_cordons),
         "topic_ids": entry.topic_ids,
@@ -136,6 +137,7 @@ def _read(entry: str, document: Document) -> RecordedReassignment:
         max_disk=document.get("max_disk"),
         throttle=document.get("throttle"),
         claims=claims,
+        demoted=tuple(document.get("demoted", ())),
     )
 
 

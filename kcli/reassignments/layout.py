@@ -1,13 +1,16 @@
 """Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 
+from kcli.brokers.offered import is_not_offered
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import Broker, Partition, TopicPartition
+from kcli.errors import Refused
 from kcli.reassignments import queries
-from kcli.reassignments.model import ClusterLayout, Disk, ReplicaLayout
-from kcli.reassignments.plan.controller_rules import Release, release_of
+from kcli.reassignments.model import ClusterLayout, Release, ReplicaLayout
+from kcli.reassignments.plan.controller_rules import release_of
+from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
 from kcli.reassignments.plan.partition_status import LogDirs
 from kcli.reassignments.rates import WINDOW_MS, write_rates
 
@@ -18,14 +21,29 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     window_ms  the time over which write rates are measured; None: leave them unknown, which saves time
     """
     cluster, topics = admin.describe_cluster(), admin.describe_topics()
-    log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
+    log_dirs = _offered_log_dirs(admin, [broker.id for broker in cluster.brokers])
     partitions = {(topic.name, partition.id): partition for topic in topics for partition in topic.partitions}
     leaders = {key: partition.leader for key, partition in partitions.items()}
     answering = {key: leader for key, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
-    rates = {} if window_ms is None else write_rates(admin, answering, window_ms)
-    layout = build_layout(cluster.brokers, partitions, log_dirs)._replace(rates=rates)
+    layout = build_layout(cluster.brokers, partitions, log_dirs)
+    release = query_release(admin)
+    layout = layout._replace(
+        rates={} if window_ms is None else write_rates(admin, answering, window_ms),
+        release=release,
+        unregistered=unregistered_brokers(admin, release, layout.dead_brokers),
+    )
     leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
-    return ClusterLayout(cluster.id, layout, leaderless, log_dirs)
+    return ClusterLayout(cluster.id, layout, leaderless)
+
+
+def _offered_log_dirs(admin: Admin, brokers: Sequence[int]) -> LogDirs:
+    """Managed services often do not describe their log directories. Sizes and disks are then unknown."""
+    try:
+        return queries.describe_log_dirs(admin, brokers)
+    except Refused as refused:
+        if not is_not_offered(admin, refused):
+            raise
+        return dict.fromkeys(brokers)
 
 
 def query_release(admin: Admin) -> Release:
@@ -52,17 +70,9 @@ def build_layout(
         {key: partition.replicas for key, partition in partitions.items()},
         _sizes(log_dirs, {key: partition.leader for key, partition in partitions.items()}),
         {key: partition.isr for key, partition in partitions.items()},
-        disks=_disks(log_dirs),
+        disks=broker_disks(log_dirs),
+        log_dirs=log_dirs,
         cordoned=cordoned_brokers(log_dirs),
-    )
-
-
-def cordoned_brokers(log_dirs: LogDirs) -> frozenset[int]:
-    """The brokers that accept no new replicas, because all their online directories are cordoned (KIP-1066)."""
-    return frozenset(
-        broker
-        for broker, directories in log_dirs.items()
-        if {directory.is_cordoned for directory in directories or () if not directory.error_code} == {True}
     )
 
 
@@ -76,14 +86,3 @@ def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> d
                 if not stored.future:
                     sizes[key] = max(sizes.get(key, (False, 0)), (leaders.get(key) == broker, stored.size))
     return {key: size for key, (_, size) in sizes.items()}
-
-
-def _disks(log_dirs: LogDirs) -> dict[int, Disk]:
-    """The disks of the brokers that report them for all their online log directories."""
-    disks = {}
-    for broker, directories in log_dirs.items():
-        online = [directory for directory in directories or () if not directory.error_code]
-        if online and all(directory.total_bytes >= 0 and directory.usable_bytes >= 0 for directory in online):
-            capacity = sum(directory.total_bytes for directory in online)
-            disks[broker] = Disk(capacity, sum(directory.usable_bytes for directory in online))
-    return disks

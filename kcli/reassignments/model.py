@@ -1,13 +1,32 @@
 """The replicas of all partitions in a cluster, rules for their placement, and previews of moves."""
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from enum import Enum
+from typing import Any, NamedTuple
 
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory
 
 Replicas = tuple[int, ...]  # the preferred leader is the first
 Moves = dict[TopicPartition, Replicas]
+
+# The default of --tolerance.
+TOLERANCE = 0.05
+# The default of --max-disk. Kafka needs the rest for segments that are being compacted, or wait to be deleted.
+MAX_DISK = 0.95
+
+
+class Release(Enum):
+    """The releases whose controllers differ. Each stands for the later ones, too, up to the next.
+
+    A plan for an UNKNOWN release follows the rules of all of them.
+    """
+
+    UNKNOWN = "unknown"
+    ZOOKEEPER = "ZooKeeper"
+    KRAFT_3 = "KRaft 3"
+    KRAFT_4_3 = "KRaft 4.3"
+    KRAFT_4_4 = "KRaft 4.4"
 
 
 class Disk(NamedTuple):
@@ -17,16 +36,44 @@ class Disk(NamedTuple):
     free: int
 
 
+class TopicRule(NamedTuple):
+    """What a placement rule allows for one topic: the brokers that may hold it, and its leaders, the best first."""
+
+    brokers: frozenset[int]
+    leaders: tuple[int, ...] = ()
+
+
+class Policy(NamedTuple):
+    """What the operator wants of every plan.
+
+    tolerance  how much more than its fair share of a load a broker may have
+    max_disk   the part of a log directory that moves may fill
+    excluded   the brokers that keep the replicas and leaders that they have, and get no others
+    demoted    the brokers that lead only what no other broker can lead
+    rules      by topic
+    """
+
+    tolerance: float = TOLERANCE
+    max_disk: float = MAX_DISK
+    excluded: frozenset[int] = frozenset()
+    demoted: frozenset[int] = frozenset()
+    rules: Mapping[str, TopicRule] = {}
+
+
 class ReplicaLayout(NamedTuple):
     """The replicas in a cluster, from which moves are planned.
 
-    brokers     the live brokers, by id
-    partitions  the replicas of each partition, including internal topics
-    sizes       the size of one replica in bytes, if it is known
-    isr         the in-sync replicas, if they are known
-    rates       the bytes per second that are written to a partition, if that is known
-    disks       the disks of the brokers that report them
-    cordoned    the brokers that accept no new replicas
+    brokers       the live brokers, by id
+    partitions    the replicas of each partition, including internal topics
+    sizes         the size of one replica in bytes, if it is known
+    isr           the in-sync replicas, if they are known
+    rates         the bytes per second that are written to a partition, if that is known
+    disks         the disks of the brokers that report them
+    cordoned      the brokers that accept no new replicas
+    log_dirs      the log directories of the live brokers; None for one that does not report them
+    release       the release of the controller
+    unregistered  the brokers that have replicas, but are known to have no registration
+    moving        the partitions that are being reassigned
     """
 
     brokers: Mapping[int, Broker]
@@ -36,6 +83,33 @@ class ReplicaLayout(NamedTuple):
     rates: Mapping[TopicPartition, int] = {}
     disks: Mapping[int, Disk] = {}
     cordoned: frozenset[int] = frozenset()
+    log_dirs: Mapping[int, tuple[LogDirectory, ...] | None] = {}
+    release: Release = Release.UNKNOWN
+    unregistered: frozenset[int] = frozenset()
+    moving: frozenset[TopicPartition] = frozenset()
+    policy: Policy = Policy()
+
+    @property
+    def open_brokers(self) -> frozenset[int]:
+        """The brokers that may get replicas."""
+        return frozenset(self.brokers.keys() - self.cordoned - self.policy.excluded)
+
+    @property
+    def dead_brokers(self) -> frozenset[int]:
+        """The brokers that have replicas, and are not alive."""
+        return frozenset[int]().union(*self.partitions.values()).difference(self.brokers)
+
+    def rack(self, broker: int) -> str | int:
+        """A broker without a rack, or one that is down, counts as a rack of its own."""
+        return (broker in self.brokers and self.brokers[broker].rack) or broker
+
+    def allowed_brokers(self, topic: str, brokers: frozenset[int]) -> frozenset[int]:
+        """Those of the brokers that the placement rules allow for a topic."""
+        rule = self.policy.rules.get(topic)
+        return brokers if rule is None else brokers & rule.brokers
+
+    def with_policy(self, **changes: Any) -> "ReplicaLayout":
+        return self._replace(policy=self.policy._replace(**changes))
 
     def after(self, moves: Mapping[TopicPartition, Replicas]) -> "ReplicaLayout":
         """The layout after `moves`."""
@@ -43,12 +117,11 @@ class ReplicaLayout(NamedTuple):
 
 
 class ClusterLayout(NamedTuple):
-    """The layout of a cluster, with the partitions that have no leader and the log directories of the live brokers."""
+    """The layout of a cluster, with the partitions that have no leader."""
 
     cluster_id: str | None
     layout: ReplicaLayout
     leaderless: frozenset[TopicPartition]
-    log_dirs: Mapping[int, tuple[LogDirectory, ...] | None]
 
 
 class PlacementRule(NamedTuple):
@@ -73,12 +146,10 @@ class Placement(NamedTuple):
 
     brokers  those that may hold a replica
     factor   the number of replicas
-    leaders  the brokers that should lead the partition, the best first; empty: any
     """
 
     brokers: frozenset[int]
     factor: int
-    leaders: tuple[int, ...] = ()
 
 
 class ReplicaMove(NamedTuple):

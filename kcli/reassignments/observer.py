@@ -9,8 +9,9 @@ from kcli.client.model import Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import LogDirectory, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments import queries, throttles
-from kcli.reassignments.layout import cordoned_brokers, query_release, unregistered_brokers
+from kcli.reassignments.layout import query_release, unregistered_brokers
 from kcli.reassignments.plan.controller_rules import Controller
+from kcli.reassignments.plan.directories import cordoned_brokers
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.partition_status import replicas_if_cancelled
 

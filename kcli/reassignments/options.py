@@ -10,8 +10,8 @@ from kcli.command_line.options import together
 from kcli.errors import Usage
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.journal import AUTO
+from kcli.reassignments.model import MAX_DISK
 from kcli.reassignments.plan.copies import MOVES_PER_BROKER
-from kcli.reassignments.plan.disk_order import MAX_DISK
 from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
 from kcli.reassignments.throttles import parse_rate_option
 from kcli.text.quantities import parse_share

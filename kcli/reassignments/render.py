@@ -56,7 +56,8 @@ def plan_file(plan: ReassignmentPlan) -> str:
     fields = {**document(plan.targets), "cluster_id": plan.cluster_id, "former": document(former)}
     cordons = {"cordons": cordons_document(plan.cordons)} if plan.cordons else {}
     limits = {name: value for name, value in (("topic_ids", plan.topic_ids), ("max_disk", plan.max_disk)) if value}
-    return f"{_compact({**fields, **cordons, **limits})}\n"
+    demoted = {"demoted": plan.demoted} if plan.demoted else {}
+    return f"{_compact({**fields, **cordons, **limits, **demoted})}\n"
 
 
 def _compact(value: object) -> str:

@@ -27,7 +27,7 @@ MEASURES = {
     "disk": "fullest disk, over its share",
     "traffic": "busiest broker, over its share",
     "leaderTraffic": "busiest leader, over its share",
-    "partitionsInTooFewRacks": "partitions in too few racks",
+    "partitionsInTooFewRacks": "partitions with uneven racks",
 }
 
 
@@ -162,7 +162,7 @@ def _measures(balance: Balance) -> dict[str, float | None]:
         "disk": round(skew.replicas.disk, 3) if layout.sizes else None,
         "traffic": round(skew.replicas.traffic, 3) if layout.rates else None,
         "leaderTraffic": round(skew.leaders.traffic, 3) if layout.rates else None,
-        "partitionsInTooFewRacks": len(skew.in_too_few_racks),
+        "partitionsInTooFewRacks": len(skew.in_uneven_racks),
     }
 
 
@@ -179,10 +179,11 @@ def _measure_table(comparison: Comparison) -> list[str]:
 
 
 def preview_data(effects: MovePreview, comparison: Comparison, notes: Sequence[str]) -> dict[str, object]:
+    are_sizes_known = bool(effects.size) or not _copies_of_unknown_size(comparison)
     return {
         "partitions": effects.partitions,
         "replicas": effects.replicas,
-        "bytes": effects.size,
+        "bytes": effects.size if are_sizes_known else None,
         "seconds": effects.seconds,
         "warnings": list(effects.warnings),
         "brokers": [
@@ -191,7 +192,7 @@ def preview_data(effects: MovePreview, comparison: Comparison, notes: Sequence[s
                 "rack": row.rack,
                 "before": _load_data(row.before, comparison.before.weights[row.broker]),
                 "after": _load_data(row.after, comparison.after.weights[row.broker]),
-                "incoming": row.incoming,
+                "incoming": row.incoming if are_sizes_known else None,
                 "free": row.free,
             }
             for row in effects.brokers
@@ -205,7 +206,7 @@ def _load_data(load: BrokerLoad, weight: Weight) -> dict[str, object]:
     return {
         "replicas": load.replicas,
         "leaders": load.leaders,
-        "bytes": load.size,
+        "bytes": weight.size,
         "writeBytesPerSecond": weight.traffic,
         "leaderWriteBytesPerSecond": weight.leader_traffic,
     }

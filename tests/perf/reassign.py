@@ -18,8 +18,8 @@ from kcli.client.model import Broker as Known
 from kcli.client.model import Partition
 from kcli.client.model.moves import TargetReplicas
 from kcli.commands.reassign_partitions.plan.equal_counts import balance, balance_leaders
-from kcli.reassignments.model import Moves, ReplicaLayout
-from kcli.reassignments.plan.controller_rules import Controller, Release
+from kcli.reassignments.model import Moves, Release, ReplicaLayout
+from kcli.reassignments.plan.controller_rules import Controller
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.preview import preview
 from kcli.reassignments.plan.reconcile import Goal, RunState, decide

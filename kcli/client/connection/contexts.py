@@ -7,6 +7,7 @@ current = "prod"
 bootstrap-server = "a:9092,b:9092"
 command-config = "/home/me/prod.properties"
 schema-registry = "https://registry:8081"
+placement-rules = "/home/me/placement.json"
 protection = "read-only"
 cluster-id = "MkU3OEVBNTcwNTJENDM2Qg"
 """
@@ -23,7 +24,8 @@ from kcli.text import spelling
 
 SOURCE_KEYS = ("bootstrap-server", "command-config", "schema-registry")
 PROTECTION, CLUSTER_ID = "protection", "cluster-id"
-KEYS = (*SOURCE_KEYS, PROTECTION, CLUSTER_ID)
+PLACEMENT_RULES = "placement-rules"
+KEYS = (*SOURCE_KEYS, PLACEMENT_RULES, PROTECTION, CLUSTER_ID)
 DEFAULT_BOOTSTRAP, BY_DEFAULT = "localhost:9092", "the default"
 ADDRESS, CHOSEN = "KCLI_BOOTSTRAP_SERVER", "KCLI_CONTEXT"  # variables
 
@@ -78,22 +80,27 @@ def cluster_source(name: str | None = None) -> ClusterSource:
 
 
 def marked_contexts() -> dict[str, dict[str, str]]:
-    """The contexts that are read-only or protected, also those of a damaged file.
+    """The contexts that are read-only or protected."""
+    return contexts_with(PROTECTION)
 
-    A command that names its cluster by an address works without the file, and does not parse one without marks.
+
+def contexts_with(key: str) -> dict[str, dict[str, str]]:
+    """The contexts that have this setting, also those of a damaged file.
+
+    A command that names its cluster by an address works without the file, and does not parse one without the setting.
     """
     try:
         data = _data()
     except Setup:
         return {}
     # UTF-16 has a zero beside each of these letters.
-    if PROTECTION.encode() not in data.replace(b"\0", b""):
+    if key.encode() not in data.replace(b"\0", b""):
         return {}
     try:
         named = parse_contexts(data).named
     except ValueError:
         named = read_damaged(data)[0].named
-    return {name: settings for name, settings in named.items() if PROTECTION in settings}
+    return {name: settings for name, settings in named.items() if key in settings}
 
 
 def leads_to(bootstrap: str) -> bool:

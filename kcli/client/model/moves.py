@@ -93,6 +93,8 @@ class ReassignmentPlan(NamedTuple):
     topic_ids: Mapping[str, str] = {}
     # The --max-disk that the plan was made with, as a share.
     max_disk: float | None = None
+    # The brokers that the plan demotes. No later plan lets them lead before its rollback.
+    demoted: tuple[int, ...] = ()
 
     @property
     def directories(self) -> dict["ReplicaKey", str]:
@@ -242,6 +244,7 @@ class RecordedReassignment(NamedTuple):
     throttle: int | str | None = None
     # The throttles that it has changed, and not yet restored.
     claims: Mapping[ConfigKey, ThrottleClaim] = {}
+    demoted: tuple[int, ...] = ()
 
     @property
     def when(self) -> str:

@@ -25,14 +25,18 @@ EXAMPLES = """
 def demote(admin: Admin | None, brokers: tuple[int, ...], plan_options: PlanOptions) -> Report:
     """Let other brokers lead the partitions of these, which copies nothing. 'rollback' ends it.
 
-    The brokers become the last replica of each of their partitions, so they do not get leaders back after a restart.
+    The brokers become the last replica of each of their partitions, so they get no leaders back after a restart, nor
+    from a later plan. Partitions that are being reassigned are left as they are.
     """
     demoted = frozenset(brokers)
     planner = Planner(
-        "demote",
-        f"Demote broker{'s' if len(demoted) > 1 else ''} {', '.join(map(str, sorted(demoted)))}",
-        lambda layout: demotion.demote(layout, demoted),
-        explain=lambda comparison: demotion.remaining_leaderships(comparison.after.layout, demoted),
+        action="demote",
+        title=f"Demote broker{'s' if len(demoted) > 1 else ''} {', '.join(map(str, sorted(demoted)))}",
+        make_moves=lambda layout: demotion.demote(layout, demoted),
+        explain=lambda comparison: demotion.remaining_leaderships(
+            comparison.before.layout, comparison.after.layout, demoted
+        ),
+        demoted=tuple(sorted(demoted)),
     )
     report = show_and_execute(admin, planner, plan_options)
     is_confirmed = plan_options.yes or (isinstance(report.data, dict) and report.data["applied"] is not None)

@@ -8,14 +8,15 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
+from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
-from kcli.errors import Failure, Usage, few_of
+from kcli.errors import Failure, Usage
 from kcli.reassignments import render
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.output import print_text
-from kcli.reassignments.plan import replica_placement
 from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
+from kcli.reassignments.plan.disk_order import order_by_disks
 from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
 from kcli.reassignments.plan.partition_status import replica_sizes
 from kcli.report import Report
@@ -45,21 +46,24 @@ def drain_disks(admin: Admin | None, paths_by_broker: Cordons, plan_options: Pla
     if admin is None:
         _check_snapshot(cluster, paths_by_broker)
     moves = [
-        move for broker, paths in paths_by_broker.items() for move in drain_directories(broker, log_dirs[broker], paths)
+        move
+        for broker, paths in paths_by_broker.items()
+        for move in drain_directories(broker, log_dirs[broker], paths, cluster.layout.policy)
     ]
     names = ", ".join(f"{broker}:{path}" for broker, paths in paths_by_broker.items() for path in paths)
     shown = {broker: log_dirs[broker] for broker in paths_by_broker}
     return _show_and_execute(admin, "drain", f"Drain {names}", cluster, shown, moves, plan_options, paths_by_broker)
 
 
-def balance_disks(admin: Admin | None, topic: str | None, max_bytes: int | None, plan_options: PlanOptions) -> Report:
+def balance_disks(admin: Admin | None, scope: BalanceScope, plan_options: PlanOptions) -> Report:
     cluster, log_dirs = _read_directories(admin, plan_options)
     if not log_dirs:
         raise Failure("The log directories of all brokers are unknown", SNAPSHOT_ADVICE if admin is None else None)
     if admin is None:
         _check_snapshot(cluster, log_dirs)
-    topics = None if topic is None else replica_placement.matching_topics(cluster.layout, topic)
-    moves = balance_directories(log_dirs, topics, math.inf if max_bytes is None else max_bytes)
+    layout = scope.restrict(cluster.layout)
+    max_bytes = math.inf if scope.max_bytes is None else scope.max_bytes
+    moves = balance_directories(log_dirs, scope.topics(layout), max_bytes, layout.policy)
     shown = {broker: directories for broker, directories in log_dirs.items() if len(directories) > 1}
     return _show_and_execute(admin, "balance", "Balance disks", cluster, shown, moves, plan_options)
 
@@ -69,13 +73,13 @@ def _read_directories(
 ) -> tuple[ClusterLayout, dict[int, tuple[LogDirectory, ...]]]:
     if plan_options.add_brokers:
         raise Usage("--add-brokers does not go with moves between log directories", "These stay within their brokers.")
-    cluster, _ = read_cluster(admin, plan_options)
-    return cluster, {broker: directories for broker, directories in cluster.log_dirs.items() if directories}
+    cluster = read_cluster(admin, plan_options).cluster
+    return cluster, {broker: directories for broker, directories in cluster.layout.log_dirs.items() if directories}
 
 
 def _check_snapshot(cluster: ClusterLayout, brokers: Iterable[int]) -> None:
     """Refuse a snapshot that does not tell where the replicas of these brokers are, or how large they are."""
-    log_dirs = {broker: cluster.log_dirs[broker] or () for broker in brokers}
+    log_dirs = {broker: cluster.layout.log_dirs[broker] or () for broker in brokers}
     stored = replica_sizes(log_dirs)
     # The replicas in an offline directory are listed nowhere.
     online = {broker for broker, directories in log_dirs.items() if not any(row.error_code for row in directories)}
@@ -98,7 +102,20 @@ def _show_and_execute(
     plan_options: PlanOptions,
     cordons: Cordons = NO_CORDONS,
 ) -> Report:
-    moves, failures = _possible_moves(cluster, moves)
+    # A log that no partition has is about to be deleted.
+    moves = [move for move in moves if move.broker in cluster.layout.partitions.get(move.key, ())]
+    destinations = defaultdict[TopicPartition, dict[int, str]](dict)
+    for move in moves:
+        destinations[move.key][move.broker] = move.destination
+    former = {key: cluster.layout.partitions[key] for key in destinations}
+    targets = tuple(
+        TargetReplicas(*key, replicas, tuple(destinations[key].get(broker, ANY) for broker in replicas))
+        for key, replicas in former.items()
+    )
+    order = order_by_disks(
+        targets, former, cluster.layout.sizes, cluster.layout.log_dirs, cluster.layout.policy.max_disk
+    )
+    order.check(cluster.layout.policy.max_disk)
     changes = _directory_changes(log_dirs, moves)
     rates, apply_options = cluster.layout.rates, plan_options.apply_options
     copies = [
@@ -110,28 +127,9 @@ def _show_and_execute(
     if apply_options.throttle > 0 and not plan_options.is_carried_out:
         for warning in throttle_warnings(copies, apply_options.throttle):
             print_text(f"\nWarning: {warning}\n")
-    destinations = defaultdict[TopicPartition, dict[int, str]](dict)
-    for move in moves:
-        destinations[move.key][move.broker] = move.destination
-    former = {key: cluster.layout.partitions[key] for key in destinations}
-    targets = tuple(
-        TargetReplicas(*key, replicas, tuple(destinations[key].get(broker, ANY) for broker in replicas))
-        for key, replicas in former.items()
-    )
-    plan = ReassignmentPlan(targets, cluster.cluster_id, former, cordons)
+    plan = ReassignmentPlan(order.targets, cluster.cluster_id, former, cordons)
     data = {"action": action, "directories": [_change_data(change) for change in changes]}
-    return write_and_execute(admin, plan, data, plan_options, failures)
-
-
-def _possible_moves(cluster: ClusterLayout, moves: Iterable[DiskMove]) -> tuple[list[DiskMove], tuple[str, ...]]:
-    """No assignment may name a broker that is down or cordoned. A log that no partition has is about to be deleted."""
-    layout = cluster.layout
-    open_brokers = layout.brokers.keys() - layout.cordoned
-    assigned = [move for move in moves if move.broker in layout.partitions.get(move.key, ())]
-    blocked = {move.key for move in assigned if not open_brokers.issuperset(layout.partitions[move.key])}
-    names = few_of([f"{topic}-{partition}" for topic, partition in sorted(blocked)])
-    failure = f"Left out, because a broker with one of their replicas is down or cordoned: {names}."
-    return [move for move in assigned if move.key not in blocked], (failure,) if blocked else ()
+    return write_and_execute(admin, plan, data, plan_options)
 
 
 def _directory_changes(

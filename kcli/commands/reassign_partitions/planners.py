@@ -1,7 +1,7 @@
 """kcli reassign drain, set-rf, balance, place: what each of them plans. `planning.py` does the rest."""
 
-from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Iterator
+from typing import NamedTuple
 
 import click
 
@@ -12,15 +12,16 @@ from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions import disks
 from kcli.commands.reassign_partitions.plan import equal_counts
+from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
-from kcli.errors import Failure, Usage
-from kcli.files import documents
-from kcli.reassignments.model import Moves, PlacementRule, ReplicaLayout
+from kcli.errors import Usage
+from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
 from kcli.reassignments.plan import balancing, obstacles, replica_placement
 from kcli.reassignments.plan.comparison import Comparison
 from kcli.report import Report
-from kcli.text.quantities import parse_rate
+from kcli.text.quantities import parse_rate, parse_share
 
+MIN_TOLERANCE = 0.01
 DRAIN_ADVICE = "Write a broker as 2, and one of its log directories as 2:/disk1."
 DRAIN_EXAMPLES = """
     kcli reassign drain 3
@@ -38,6 +39,9 @@ BALANCE_EXAMPLES = """
     kcli reassign balance
     kcli reassign balance --leaders-only --execute
     kcli reassign balance --disks
+    kcli reassign balance --tolerance 10% --max-disk 80%
+    kcli reassign balance --exclude-brokers 7,8 --exclude-topic 'tmp-.*'
+    kcli reassign balance --rules placement.json
     kcli reassign balance --max-bytes 200GB --execute
     kcli reassign balance --topic 'orders.*' --plan-file plan.json
     kcli reassign balance --snapshot cluster.json --add-brokers 3
@@ -127,17 +131,20 @@ class BalanceRequest(NamedTuple):
 
     leaders_only: bool
     disks: bool
-    max_bytes: int | None
-    topic: str | None
     by: str
+    scope: BalanceScope
+
+    def check(self) -> None:
+        for option, value in (("--max-bytes", self.scope.max_bytes), ("--tolerance", self.scope.tolerance)):
+            if self.by == "replicas" and value is not None:
+                raise Usage(f"{option} does not go with --by replicas")
+        if self.disks and (self.leaders_only or self.by == "replicas"):
+            raise Usage("--disks does not go with --leaders-only or --by replicas")
 
     def make_moves(self, layout: ReplicaLayout) -> Moves:
-        if layout.brokers.keys() <= layout.cordoned:
-            advice = "Remove cordoned.log.dirs from the settings of those that shall stay."
-            raise Failure("All brokers are cordoned: there is nothing to balance", advice)
-        topics = None if self.topic is None else replica_placement.matching_topics(layout, self.topic)
+        topics = self.scope.topics(layout)
         if self.by == "replicas":
-            partitions = {key: row for key, row in layout.partitions.items() if topics is None or key[0] in topics}
+            partitions = {key: row for key, row in layout.partitions.items() if key[0] in topics}
             balance_counts = equal_counts.balance_leaders if self.leaders_only else equal_counts.balance
             return balance_counts(layout._replace(partitions=partitions))
         with ProgressLine() as progress:
@@ -147,17 +154,37 @@ class BalanceRequest(NamedTuple):
                     progress.show(f"Planning: {text}")
 
             return balancing.balance(
-                layout, topics=topics, max_bytes=self.max_bytes, leaders_only=self.leaders_only, report=report
+                layout, topics=topics, max_bytes=self.scope.max_bytes, leaders_only=self.leaders_only, report=report
             )
 
     def explain(self, comparison: Comparison) -> Iterator[str]:
+        yield from replica_placement.unused_expressions(comparison.before.layout, self.scope.exclude_topic)
         yield from obstacles.left_out_brokers(comparison.after.layout)
         if self.by == "replicas":
             return
         yield from obstacles.unknown_weights(comparison.after.layout)
-        limits = {"--max-bytes": self.max_bytes, "--topic": self.topic, "--leaders-only": self.leaders_only or None}
-        restriction = " and ".join(option for option, value in limits.items() if value is not None)
+        restriction = " and ".join([*self.scope.restrictions(), *(["--leaders-only"] if self.leaders_only else [])])
         yield from obstacles.missed_goals(comparison.after, restriction or None, leaders_only=self.leaders_only)
+
+
+def _parse_tolerance(context: click.Context, parameter: click.Parameter, text: str | None) -> float | None:
+    if text is None:
+        return None
+    mistake = Usage(f"--tolerance {text} is not a percentage of at least {MIN_TOLERANCE:.0%}", "Write it as 10%.")
+    try:
+        tolerance = parse_share(text)
+    except ValueError as error:
+        raise mistake from error
+    if tolerance < MIN_TOLERANCE:
+        raise mistake
+    return tolerance
+
+
+def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> frozenset[int]:
+    try:
+        return frozenset(options.INT(word) for text in texts for word in text.replace(",", " ").split())
+    except ValueError as error:
+        raise Usage(f"--exclude-brokers {' '.join(texts)} is not a list of broker ids", "Write it as 7,8.") from error
 
 
 def _parse_max_bytes(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
@@ -184,54 +211,67 @@ def _parse_max_bytes(context: click.Context, parameter: click.Parameter, text: s
     help="Only these topics may move: a regular expression for whole names.",
 )
 @click.option(
+    "--exclude-topic",
+    metavar="REGEX",
+    multiple=True,
+    shell_complete=options.topic_names,
+    help="These topics stay as they are; can be repeated.",
+)
+@click.option(
+    "--exclude-brokers",
+    metavar="ID,...",
+    multiple=True,
+    callback=_parse_brokers,
+    help="These brokers keep their replicas and leaders, and get no others.",
+)
+@click.option(
+    "--tolerance",
+    metavar="PERCENT",
+    callback=_parse_tolerance,
+    help=f"How much more than its fair share a broker may carry. Default: {TOLERANCE:.0%}.",
+)
+@click.option(
     "--by",
     type=click.Choice(["load", "replicas"]),
     default="load",
     help="replicas: only make the numbers of replicas and of leaders equal. Default: load.",
 )
 @planner_options
-@options.gathered(request=BalanceRequest)
+@options.gathered(scope=BalanceScope, request=BalanceRequest)
 def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOptions) -> Report:
     """Even out disks, traffic, leaders and each topic over the brokers, with as few bytes copied as possible.
 
-    Partitions that are in fewer racks than they could be are repaired. The most useful moves come first.
+    Partitions that are unevenly spread over racks, or break a placement rule, are repaired. The most useful moves come
+    first. Nothing is copied for a gain that is within the noise of sizes and rates.
     """
-    if request.by == "replicas" and request.max_bytes is not None:
-        raise Usage("--max-bytes does not go with --by replicas")
+    request.check()
     if request.disks:
-        if request.leaders_only or request.by == "replicas":
-            raise Usage("--disks does not go with --leaders-only or --by replicas")
-        return disks.balance_disks(admin, request.topic, request.max_bytes, plan_options)
-    title = "Balance leaders" if request.leaders_only else "Balance"
-    return show_and_execute(admin, Planner("balance", title, request.make_moves, explain=request.explain), plan_options)
+        return disks.balance_disks(admin, request.scope, plan_options)
+    planner = Planner(
+        action="balance",
+        title="Balance leaders" if request.leaders_only else "Balance",
+        make_moves=request.make_moves,
+        explain=request.explain,
+        restrict=request.scope.restrict,
+    )
+    return show_and_execute(admin, planner, plan_options)
 
 
 @click.command(cls=options.Tool, examples=PLACE_EXAMPLES)
-@click.option(
-    "--rules",
-    "rules_file",
-    metavar="FILE",
-    required=True,
-    help="JSON as below: which brokers or racks may have which topics. The first rule that matches a topic applies.",
-)
 @planner_options
-def place(admin: Admin | None, rules_file: str, plan_options: PlanOptions) -> Report:
-    """Move partitions to the brokers or racks that a file of rules assigns to them."""
-    rules = tuple(map(parse_rule, documents.load(rules_file, "placement-rules")["rules"]))
+def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
+    """Move partitions to the brokers or racks that the placement rules assign to them.
+
+    The rules are JSON as below. The first one that matches a topic applies.
+    """
+    rules_file = plan_options.rules_file
+    if rules_file is None:
+        raise Usage("Missing required option(s): rules", "Add --rules FILE, or give the context --placement-rules.")
 
     def make_moves(layout: ReplicaLayout) -> Moves:
-        moves = replica_placement.apply_rules(layout, rules)
-        for line in replica_placement.unused_rules(layout, rules):
+        moves = replica_placement.apply_rules(layout, rules_file.rules)
+        for line in replica_placement.unused_expressions(layout, (rule.topics for rule in rules_file.rules)):
             print_safely(line, err=True)
         return moves
 
-    return show_and_execute(admin, Planner("place", f"Place by {rules_file}", make_moves), plan_options)
-
-
-def parse_rule(row: Mapping[str, Any]) -> PlacementRule:
-    def as_tuple(field: str) -> Any:
-        return tuple(row[field]) if field in row else None
-
-    return PlacementRule(
-        row["topics"], as_tuple("brokers"), as_tuple("racks"), row.get("replication_factor"), as_tuple("leaders") or ()
-    )
+    return show_and_execute(admin, Planner("place", f"Place by {rules_file.path}", make_moves), plan_options)

@@ -1,34 +1,37 @@
 """What all planners share: their options, and the way from a cluster or a snapshot to a plan that is carried out."""
 
 import sys
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import wraps
 from typing import NamedTuple
 
 import click
 
+from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import NO_CORDONS, Cordons, ReassignmentPlan
 from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
-from kcli.errors import Failure, Usage
+from kcli.errors import Failure, Refused, Usage
 from kcli.files import documents
-from kcli.reassignments import batches, cordons, render, render_batches, render_preview
+from kcli.reassignments import batches, cordons, journal, policy, render, render_batches, render_preview
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
 from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.output import print_text
-from kcli.reassignments.plan import obstacles
+from kcli.reassignments.plan import obstacles, replica_placement
 from kcli.reassignments.plan.comparison import Comparison, compare
+from kcli.reassignments.plan.directories import order_moves
 from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.preview import copy_warnings, preview
+from kcli.reassignments.policy import RulesFile
 from kcli.reassignments.queries import min_in_sync_replicas, with_topic_ids
 from kcli.reassignments.rates import WINDOW_MS, current_write_rates
 from kcli.reassignments.throttles import warn_of_throttles
@@ -77,6 +80,11 @@ OPTIONS = (
         metavar="N",
         help="Plan as if there were N more brokers, with racks and disks like the others'.",
     ),
+    click.option(
+        "--rules",
+        metavar="FILE",
+        help="Placement rules: which brokers or racks may have which topics. Default: those of the context.",
+    ),
     window_option,
 )
 
@@ -90,8 +98,10 @@ class PlanOptions(NamedTuple):
     yes: bool
     snapshot: str | None
     add_brokers: int
+    rules: str | None
     window_ms: int | None
     apply_options: ApplyOptions
+    rules_file: RulesFile | None = None
 
     @property
     def is_carried_out(self) -> bool:
@@ -122,6 +132,8 @@ class Planner(NamedTuple):
     skip_leaderless  leave out, and name, partitions that have no leader to copy from; else the run waits for them
     explain          sentences about the goals that the plan does not reach
     cordons          what is cordoned before anything moves
+    demoted          the brokers that the plan demotes. It copies nothing, so it is also made while partitions move
+    restrict         adds options of the command to the policy of a layout
     """
 
     action: str
@@ -130,6 +142,20 @@ class Planner(NamedTuple):
     skip_leaderless: bool = False
     explain: Callable[[Comparison], Iterable[str]] = lambda _: ()
     cordons: Cordons = NO_CORDONS
+    demoted: tuple[int, ...] = ()
+    restrict: Callable[[ReplicaLayout], ReplicaLayout] = lambda layout: layout
+
+
+class PlanInput(NamedTuple):
+    """A cluster or a snapshot.
+
+    min_isr    min.insync.replicas of its topics
+    demotions  the demoted brokers, each with the entry of the journal that has demoted it; None in a snapshot
+    """
+
+    cluster: ClusterLayout
+    min_isr: Mapping[str, int]
+    demotions: Mapping[int, str | None]
 
 
 def planner_options(body: Callable[..., Report]) -> options.Body:
@@ -138,6 +164,7 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
     @wraps(body)
     def connect(connection: Connection, plan_options: PlanOptions, **values: object) -> Report:
         plan_options.check()
+        plan_options = plan_options._replace(rules_file=policy.placement_rules(plan_options.rules, connection))
         if plan_options.snapshot is None:
             with options.open_admin(connection) as admin:
                 return body(admin=admin, plan_options=plan_options, **values)
@@ -158,45 +185,75 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
     )(connect)
 
 
-def settled_layout(admin: Admin, window_ms: int | None) -> ClusterLayout:
-    """The layout of a cluster. It is refused while partitions move."""
-    if moves := admin.list_partition_reassignments():
-        raise Failure(
-            f"{count_of(len(moves), 'reassignment')} in progress: a plan made now would soon be outdated",
-            "To list them:",
-            command=("reassign", "--list"),
-        )
+def query_cluster(admin: Admin, window_ms: int | None, *, allows_moves: bool = False) -> PlanInput:
+    """The layout of a cluster. Unless `allows_moves`, it fails while partitions move."""
+    moving = _moving_partitions(admin)
+    if moving and not allows_moves:
+        raise _moves_in_progress(admin, moving)
     with ProgressLine() as progress:
         progress.show("Measuring the sizes and write rates of all partitions")
-        return query_layout(admin, window_ms=window_ms or WINDOW_MS)
+        cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS)
+    if allows_moves:
+        moving |= _moving_partitions(admin)
+    demotions = policy.demotions(cluster.cluster_id, cluster.layout)
+    layout = cluster.layout._replace(moving=moving).with_policy(demoted=frozenset(demotions))
+    min_isr = min_in_sync_replicas(admin, {topic for topic, _ in layout.partitions})
+    return PlanInput(cluster._replace(layout=layout), min_isr, demotions)
 
 
-def read_cluster(admin: Admin | None, plan_options: PlanOptions) -> tuple[ClusterLayout, Mapping[str, int]]:
-    """The cluster or the snapshot that the options name, and min.insync.replicas of its topics."""
-    if admin is not None:
-        cluster = settled_layout(admin, plan_options.window_ms)
-        return cluster, min_in_sync_replicas(admin, {topic for topic, _ in cluster.layout.partitions})
-    return read_snapshot(str(plan_options.snapshot))
+def _moves_in_progress(admin: Admin, moving: Collection[TopicPartition]) -> Failure:
+    message = f"{count_of(len(moving), 'reassignment')} in progress: a plan made now would soon be outdated"
+    if entry := journal.unfinished_entry(admin.cluster_id(), moving):
+        advice = f"If the run {entry.id} is no longer active, resume it:"
+        return Failure(message, advice, command=("reassign", "apply", entry.id))
+    return Failure(message, "To list them:", command=("reassign", "--list"))
 
 
-def read_snapshot(path: str) -> tuple[ClusterLayout, Mapping[str, int]]:
-    """The cluster in a snapshot, and min.insync.replicas of its topics."""
+def _moving_partitions(admin: Admin) -> frozenset[TopicPartition]:
+    try:
+        return frozenset((move.topic, move.partition) for move in admin.list_partition_reassignments())
+    except Refused as refused:
+        if not is_not_offered(admin, refused):
+            raise
+        return frozenset()
+
+
+def read_snapshot(path: str) -> PlanInput:
     # The quick check needs the parsed document, so the schema is checked afterwards.
     document = documents.load(path, "snapshot", quick_check=lambda _: True)
     documents.check(document, "snapshot", path, snapshots.quick_check(document))
     for warning in (*documents.mistyped_fields(document, "snapshot", path), *snapshots.capacity_warnings(document)):
         print_safely(warning, err=True)
-    return snapshots.parse_snapshot(document, path), document.get("minInsyncReplicas", {})
+    cluster = snapshots.parse_snapshot(document, path)
+    return PlanInput(cluster, document.get("minInsyncReplicas", {}), dict.fromkeys(cluster.layout.policy.demoted))
+
+
+def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, allows_moves: bool = False) -> PlanInput:
+    """The cluster or the snapshot that the options name, with their limit for disks."""
+    if admin is None:
+        source = read_snapshot(str(plan_options.snapshot))
+    else:
+        source = query_cluster(admin, plan_options.window_ms, allows_moves=allows_moves)
+    layout = source.cluster.layout.with_policy(max_disk=plan_options.apply_options.max_disk)
+    return source._replace(cluster=source.cluster._replace(layout=layout))
 
 
 def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOptions) -> Report:
     """Make a plan, show its effects, and do what the options say."""
-    current, min_isr = read_cluster(admin, plan_options)
-    layout = snapshots.with_added_brokers(current.layout, plan_options.add_brokers)
+    current, min_isr, demotions = read_cluster(admin, plan_options, allows_moves=bool(planner.demoted))
+    layout = planner.restrict(snapshots.with_added_brokers(current.layout, plan_options.add_brokers))
+    if rules_file := plan_options.rules_file:
+        # A sick broker must be demoted also if the rules are out of date.
+        if not planner.demoted:
+            replica_placement.check_rules(layout, rules_file.rules)
+        layout = replica_placement.with_rules(layout, rules_file.rules)
     moves = planner.make_moves(layout)
-    skipped = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
-    failures = render_batches.skipped(sorted(skipped))
-    moves = {key: replicas for key, replicas in moves.items() if key not in skipped}
+    leaderless = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
+    rejected, rejections = obstacles.rejected_moves(layout, moves)
+    failures = (*render_batches.skipped(sorted(leaderless)), *rejections)
+    moves = {key: replicas for key, replicas in moves.items() if key not in leaderless and key not in rejected}
+    order = order_moves(layout, moves)
+    order.check(layout.policy.max_disk)
 
     throttle = plan_options.apply_options.throttle if plan_options.apply_options.throttle > 0 else None
     rates = None if admin is None or throttle is None else _rates_of_copies(admin, layout, moves)
@@ -206,19 +263,26 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         throttle=throttle,
         moves_per_broker=plan_options.apply_options.pace.moves_per_broker,
         min_isr=min_isr,
-        disks=layout.disks,
     )
     effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves)))
     comparison = compare(layout, moves)
-    notes = [*obstacles.added_brokers(current.layout, layout), *planner.explain(comparison)]
+    notes = [
+        *obstacles.added_brokers(current.layout, layout),
+        *_origin_of_rules(plan_options.rules_file),
+        *obstacles.demoted_brokers(demotions),
+        *planner.explain(comparison),
+    ]
     print_text(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
 
-    targets = tuple(TargetReplicas(*key, replicas, (ANY,) * len(replicas)) for key, replicas in moves.items())
-    plan = ReassignmentPlan(
-        targets, current.cluster_id, {key: layout.partitions[key] for key in moves}, planner.cordons
-    )
+    former = {key: layout.partitions[key] for key in moves}
+    plan = ReassignmentPlan(order.targets, current.cluster_id, former, planner.cordons, demoted=planner.demoted)
     data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
     return write_and_execute(admin, plan, data, plan_options, failures)
+
+
+def _origin_of_rules(rules_file: RulesFile | None) -> Iterator[str]:
+    if rules_file and rules_file.context:
+        yield f"The placement rules of the context '{rules_file.context}' apply: {rules_file.path}."
 
 
 def write_and_execute(

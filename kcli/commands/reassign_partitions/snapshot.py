@@ -5,9 +5,8 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.plan.snapshots import snapshot_document, snapshot_text
-from kcli.commands.reassign_partitions.planning import settled_layout, window_option
+from kcli.commands.reassign_partitions.planning import query_cluster, window_option
 from kcli.reassignments.plan.obstacles import unknown_weights
-from kcli.reassignments.queries import min_in_sync_replicas
 from kcli.report import Report
 
 EXAMPLES = """
@@ -23,8 +22,6 @@ EXAMPLES = """
 @options.output
 def snapshot(admin: Admin, window_ms: int | None) -> Report:
     """Print the brokers and partitions with their sizes and write rates as JSON, to make plans without the cluster."""
-    cluster = settled_layout(admin, window_ms)
-    document = snapshot_document(
-        cluster, min_in_sync_replicas(admin, {topic for topic, _ in cluster.layout.partitions})
-    )
+    cluster, min_isr, _ = query_cluster(admin, window_ms)
+    document = snapshot_document(cluster, min_isr)
     return Report(snapshot_text(document), document, advice="\n".join(unknown_weights(cluster.layout)) or None)

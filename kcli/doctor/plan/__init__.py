@@ -108,7 +108,7 @@ CHECKS = {
         skew.skew,
     ),
     "cordons": Check("Brokers and disks that get no new replicas.", (DIRECTORIES,), balance.cordons),
-    "racks": Check("Partitions with all replicas in one rack.", (TOPICS, PLACEMENT), balance.racks),
+    "racks": Check("Partitions that are unevenly spread over the racks.", (TOPICS, PLACEMENT), balance.racks),
     "settings": Check("Dangerous settings.", (TOPICS, SETTINGS, DIRECTORIES), settings.settings),
     "unused": Check(
         "Topics that nobody has written or read for 30 days. Runs only if it is named.",

@@ -5,8 +5,10 @@ from collections.abc import Iterator
 
 from kcli.client.model.moves import CORDONED_LOG_DIRS
 from kcli.doctor.model import NOTE, WARNING, Fact, Finding, Snapshot
+from kcli.doctor.plan.layout import replica_layout
 from kcli.doctor.plan.naming import partition_names
-from kcli.reassignments.layout import cordoned_brokers
+from kcli.reassignments.plan.balancing.skew import in_uneven_racks
+from kcli.reassignments.plan.directories import cordoned_brokers
 
 # Of a broker's leaderships: above this share the controller acts (leader.imbalance.per.broker.percentage).
 MAX_IMBALANCE = 0.10
@@ -76,15 +78,23 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
         yield Finding("racks", WARNING, message, {"brokers": without_rack}, advice)
     if len({*rack_of.values()}) < 2:
         return
-    in_one_rack = {
-        key
+    moving = {(row.topic.name, partition) for row in snapshot.topics or () for partition in row.moves}
+    rack_counts = {
+        key: len({rack_of.get(broker) or broker for broker in row.replicas})
         for key, row in snapshot.partitions
-        if len(row.replicas) > 1
-        and rack_of.get(row.replicas[0]) is not None
-        and len({rack_of.get(broker, broker) for broker in row.replicas}) == 1
+        if key not in moving
     }
-    if in_one_rack:
-        message = "All replicas are in one rack, and would fail with it: {partitions}."
-        facts: dict[str, Fact] = {"partitions": partition_names(in_one_rack)}
-        advice = "To see a plan that spreads them over the racks:"
-        yield Finding("racks", WARNING, message, facts, advice, (("reassign", "balance"),))
+    layout = replica_layout(snapshot)
+    if all(count == len(layout.partitions[key]) for key, count in rack_counts.items()):
+        return
+    uneven = rack_counts.keys() & in_uneven_racks(layout)
+    in_one_rack = {key for key in uneven if rack_counts[key] == 1}
+    messages = {
+        "All replicas are in one rack, and would fail with it: {partitions}.": in_one_rack,
+        "One rack has more replicas than necessary, which would fail with it: {partitions}.": uneven - in_one_rack,
+    }
+    for message, keys in messages.items():
+        if keys:
+            facts: dict[str, Fact] = {"partitions": partition_names(keys)}
+            advice = "To see a plan that spreads them over the racks:"
+            yield Finding("racks", WARNING, message, facts, advice, (("reassign", "balance"),))

@@ -33,7 +33,7 @@ def skew(snapshot: Snapshot) -> Iterator[Finding]:
     """The most important imbalance of replicas or preferred leaders; the current leaders are for `leaders`."""
     layout = replica_layout(snapshot)
     is_moving = any(topic.moves for topic in snapshot.topics or ())
-    if len(layout.brokers.keys() - layout.cordoned) < 2 or not layout.partitions or is_moving:
+    if len(layout.open_brokers) < 2 or not layout.partitions or is_moving:
         return
     finding = next(_imbalances(layout), None)
     if finding:
@@ -61,11 +61,14 @@ def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
             }
             yield Finding("skew", NOTE, LOADS[overload.load][1], facts, BALANCE_ADVICE, (BALANCE,))
     replica_lists = layout.partitions.values()
-    facts = _uneven_counts(layout, measured.replicas.count_spread, (broker for row in replica_lists for broker in row))
+    facts = _uneven_counts(
+        layout.open_brokers, measured.replicas.count_spread, (broker for row in replica_lists for broker in row)
+    )
     if facts and can_improve(lambda skew: skew.replicas.count_spread):
         message = "More than a fair share of replicas is on {brokers broker}: {most}, while other brokers have {least}."
         yield Finding("skew", NOTE, message, facts, BALANCE_ADVICE, (BALANCE,))
-    facts = _uneven_counts(layout, measured.leaders.count_spread, (row[0] for row in replica_lists if row))
+    leaders = layout.open_brokers - layout.policy.demoted
+    facts = _uneven_counts(leaders, measured.leaders.count_spread, (row[0] for row in replica_lists if row))
     if facts and can_improve(lambda skew: skew.leaders.count_spread, leaders_only=True):
         message = "More than a fair share of leaders is on {brokers broker}: {most}, while other brokers have {least}."
         yield Finding("skew", NOTE, message, facts, None, (BALANCE_LEADERS,), fixable=True)
@@ -82,11 +85,12 @@ def _peak_of(load: str) -> Callable[[Skew], float]:
     return lambda skew: max((overload.ratio for overload in skew.overloads if overload.load == load), default=1.0)
 
 
-def _uneven_counts(layout: ReplicaLayout, spread: float, holders: Iterable[int]) -> dict[str, Fact]:
+def _uneven_counts(brokers: Iterable[int], spread: float, holders: Iterable[int]) -> dict[str, Fact]:
     """The brokers that hold more than the mean, as facts; empty if the counts are even enough."""
     held = Counter(holders)
-    counts = {broker: held[broker] for broker in sorted(layout.brokers.keys() - layout.cordoned)}
-    most, least, mean = max(counts.values()), min(counts.values()), sum(counts.values()) / len(counts)
+    counts = {broker: held[broker] for broker in sorted(brokers)}
+    most, least = max(counts.values(), default=0), min(counts.values(), default=0)
     if spread <= MAX_COUNT_SPREAD or most - least <= MAX_COUNT_DIFFERENCE:
         return {}
+    mean = sum(counts.values()) / len(counts)
     return {"brokers": [broker for broker, count in counts.items() if count > mean], "most": most, "least": least}

@@ -48,7 +48,7 @@ def compare(layout: ReplicaLayout, moves: Moves) -> Comparison:
 
 
 def _skew(layout: ReplicaLayout) -> Skew | None:
-    return measure_skew(layout) if layout.brokers.keys() - layout.cordoned else None
+    return measure_skew(layout) if layout.open_brokers else None
 
 
 def broker_weights(layout: ReplicaLayout) -> dict[int, Weight]:

@@ -2,29 +2,14 @@
 
 The planners and the commands that run a plan ask the same function, so a plan that was just made can be applied.
 
-Source: with ZooKeeper, `validateReplicas` and `isReassignmentComplete` of KafkaController; with KRaft,
-`validateManualPartitionAssignment` of ReplicationControlManager and `maybeCompleteReassignment` of
-PartitionReassignmentReplicas.
+Source: KafkaController (ZooKeeper); ReplicationControlManager and PartitionReassignmentReplicas (KRaft).
 """
 
 from collections.abc import Collection, Sequence
-from enum import Enum
 from typing import NamedTuple
 
 from kcli.brokers.plan.features import FIRST_LEVEL_OF_4_3, FIRST_LEVEL_OF_4_4
-
-
-class Release(Enum):
-    """The releases whose controllers differ. Each stands for the later ones, too, up to the next.
-
-    A plan for an UNKNOWN release follows the rules of all of them.
-    """
-
-    UNKNOWN = "unknown"
-    ZOOKEEPER = "ZooKeeper"
-    KRAFT_3 = "KRaft 3"
-    KRAFT_4_3 = "KRaft 4.3"
-    KRAFT_4_4 = "KRaft 4.4"
+from kcli.reassignments.model import Release, ReplicaLayout
 
 
 class Controller(NamedTuple):
@@ -62,6 +47,10 @@ def release_of(*, finalized_level: int, highest_level: int) -> Release:
     if highest_level >= FIRST_LEVEL_OF_4_4:
         return Release.KRAFT_4_4
     return Release.KRAFT_4_3 if highest_level >= FIRST_LEVEL_OF_4_3 else Release.KRAFT_3
+
+
+def controller_of(layout: ReplicaLayout) -> Controller:
+    return Controller(layout.release, layout.brokers.keys(), layout.cordoned, layout.unregistered)
 
 
 def find_obstacle(controller: Controller, replicas: Sequence[int], target: Sequence[int]) -> Obstacle | None:

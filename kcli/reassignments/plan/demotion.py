@@ -1,11 +1,13 @@
 """Take leadership away from brokers by changing only the order of replicas."""
 
-from collections import Counter
-from collections.abc import Iterator, Set
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Set
 
 from kcli.client.model import TopicPartition
+from kcli.client.model.moves import RecordedReassignment
 from kcli.errors import Failure, few_of
 from kcli.reassignments.model import Moves, ReplicaLayout
+from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 
 
 def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
@@ -14,7 +16,8 @@ def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
     The busiest partitions choose their leaders first: the replica in sync whose broker leads least.
     """
     _check_brokers(layout, demoted)
-    traffic, counts = Counter[int](), Counter[int]()
+    traffic = Counter[int]()
+    counts = Counter[int]()
     for key, replicas in layout.partitions.items():
         for leader in replicas[:1]:
             traffic[leader] += layout.rates.get(key, 0)
@@ -24,26 +27,52 @@ def demote(layout: ReplicaLayout, demoted: Set[int]) -> Moves:
     for key in sorted(affected, key=lambda key: (-layout.rates.get(key, 0), key)):
         if _obstacle(layout, key, demoted):
             continue
-        replicas, rate, candidates = layout.partitions[key], layout.rates.get(key, 0), _successors(layout, key, demoted)
+        replicas = layout.partitions[key]
+        rate = layout.rates.get(key, 0)
+        candidates = _successors(layout, key, demoted)
         leader = replicas[0]
         if leader not in candidates:
             leader = min(candidates, key=lambda broker: (traffic[broker] if rate else 0, counts[broker]))
             traffic[leader] += rate
             counts[leader] += 1
-        reordered = tuple(sorted(replicas, key=lambda broker: (broker != leader, broker in demoted)))
+        ranks = {broker: (broker != leader, broker in demoted, broker in layout.policy.demoted) for broker in replicas}
+        reordered = tuple(sorted(replicas, key=ranks.__getitem__))
         if reordered != replicas:
             moves[key] = reordered
     return moves
 
 
-def remaining_leaderships(layout: ReplicaLayout, demoted: Set[int]) -> Iterator[str]:
-    """A sentence for each reason why these brokers stay the preferred leaders of some partitions."""
-    names: dict[str, list[str]] = {}
-    for key, replicas in sorted(layout.partitions.items()):
-        if not demoted.isdisjoint(replicas[:1]) and (obstacle := _obstacle(layout, key, demoted)):
-            names.setdefault(obstacle, []).append(f"{key[0]}-{key[1]}")
-    for obstacle, partitions in names.items():
-        yield f"The leader cannot change, because {obstacle}: {few_of(partitions)}."
+def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: Set[int]) -> Iterator[str]:
+    """A sentence for each reason why these brokers, or those that were demoted earlier, lead after the plan."""
+    names = defaultdict[str, list[str]](list)
+    for key, replicas in sorted(after.partitions.items()):
+        name = f"{key[0]}-{key[1]}"
+        if not demoted.isdisjoint(replicas[:1]) and (obstacle := _obstacle(after, key, demoted)):
+            names[f"The leader cannot change, because {obstacle}"].append(name)
+        elif replicas[:1] != before.partitions[key][:1] and replicas[0] in after.policy.demoted:
+            names[f"Broker {replicas[0]} is demoted, but leads again, because no other replica is in sync"].append(name)
+    for reason, partitions in names.items():
+        yield f"{reason}: {few_of(partitions)}."
+
+
+def lasting_demotions(
+    entries: Iterable[RecordedReassignment], rollbacks: Iterable[RecordedReassignment], layout: ReplicaLayout
+) -> dict[int, str]:
+    """The demoted brokers, each with the id of the last of these entries that has demoted it."""
+    undone = {rollback.undoes for rollback in rollbacks if rollback.outcome == "done"}
+    return {
+        broker: entry.id
+        for entry in entries
+        if entry.id not in undone
+        for broker in entry.demoted
+        if not _leads_again(broker, entry, layout)
+    }
+
+
+def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
+    """Whether a broker has most of its partitions back: somebody has ended the demotion without this journal."""
+    given_up = [row.key for row in entry.former if row.replicas[:1] == (broker,) and row.key in layout.partitions]
+    return 2 * sum(layout.partitions[key][:1] == (broker,) for key in given_up) > len(given_up)
 
 
 def _check_brokers(layout: ReplicaLayout, demoted: Set[int]) -> None:
@@ -54,18 +83,23 @@ def _check_brokers(layout: ReplicaLayout, demoted: Set[int]) -> None:
         raise Failure("No broker would be left to lead", "Demote fewer brokers at a time.")
 
 
-def _successors(layout: ReplicaLayout, key: TopicPartition, demoted: Set[int]) -> list[int]:
-    in_sync = layout.isr.get(key, layout.partitions[key])
-    return [broker for broker in layout.partitions[key] if broker in in_sync and broker not in demoted]
+def _successors(layout: ReplicaLayout, key: TopicPartition, demoted: Set[int]) -> Collection[int]:
+    """The live replicas in sync; if possible not those that were demoted earlier, and the one that a rule prefers."""
+    replicas = layout.partitions[key]
+    in_sync = [broker for broker in replicas if broker in layout.isr.get(key, replicas) and broker in layout.brokers]
+    candidates = [broker for broker in in_sync if broker not in demoted]
+    candidates = [broker for broker in candidates if broker not in layout.policy.demoted] or candidates
+    rule = layout.policy.rules.get(key[0])
+    return [broker for broker in (rule.leaders if rule else ()) if broker in candidates][:1] or candidates
 
 
 def _obstacle(layout: ReplicaLayout, key: TopicPartition, demoted: Set[int]) -> str | None:
-    """Why a partition cannot be reordered. No assignment may name a broker that is down or cordoned."""
-    replicas = {*layout.partitions[key]}
-    if replicas <= demoted:
+    """Why a partition cannot be reordered."""
+    replicas = layout.partitions[key]
+    if key in layout.moving:
+        return "a reassignment is in progress"
+    if {*replicas} <= demoted:
         return "no other broker has a replica"
-    if down := replicas - layout.brokers.keys():
-        return f"broker {min(down)} is not alive"
-    if cordoned := replicas & layout.cordoned:
-        return f"broker {min(cordoned)} is cordoned"
+    if obstacle := find_obstacle(controller_of(layout), replicas, replicas):
+        return str(obstacle)
     return None if _successors(layout, key, demoted) else "no other replica is in sync"

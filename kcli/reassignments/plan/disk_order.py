@@ -15,12 +15,10 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, LogDirectory, ReplicaKey, TargetReplicas
 from kcli.errors import Failure
-from kcli.reassignments.model import Replicas
+from kcli.reassignments.model import MAX_DISK, Replicas
 from kcli.reassignments.plan.partition_status import LogDirs
 from kcli.text.units import format_size
 
-# The default of --max-disk. Kafka needs the rest for segments that are being compacted, or wait to be deleted.
-MAX_DISK = 0.95
 # The moves in all further orders that are tried, together. This limits the search to about a tenth of a second.
 SEARCH_MOVES = 10_000
 
@@ -86,13 +84,17 @@ def order_by_disks(
     sizes: Mapping[TopicPartition, int],
     log_dirs: LogDirs,
     max_disk: float = MAX_DISK,
+    *,
+    name_all: bool = False,
 ) -> DiskOrder:
     """Order the moves from `replicas` to `targets`, and name log directories where the broker's choice is unsafe.
 
     A partition of unknown size, and a directory of unknown capacity, are never in the way.
+
+    name_all  also name directories where every choice is safe, so that they fill evenly
     """
     spaces = disk_spaces(log_dirs)
-    named_targets = choose_directories(targets, replicas, sizes, log_dirs, spaces, max_disk)
+    named_targets = choose_directories(targets, replicas, sizes, log_dirs, spaces, max_disk, name_all=name_all)
     return safe_order(disk_uses(named_targets, replicas, sizes, log_dirs), spaces, max_disk)
 
 
@@ -142,6 +144,8 @@ def choose_directories(
     log_dirs: LogDirs,
     spaces: Mapping[Directory, DiskSpace],
     max_disk: float,
+    *,
+    name_all: bool = False,
 ) -> list[TargetReplicas]:
     """Name the directories of new replicas on brokers where one directory could not take them all.
 
@@ -164,7 +168,7 @@ def choose_directories(
     chosen = defaultdict[TopicPartition, dict[int, str]](dict)
     for broker, keys in unplaced.items():
         directories = [(broker, path) for path in choices[broker]]
-        if sum(sizes.get(key, 0) for key in keys) <= min(room[directory] for directory in directories):
+        if not name_all and sum(sizes.get(key, 0) for key in keys) <= min(room[directory] for directory in directories):
             continue
         for key in sorted(keys, key=lambda key: -sizes.get(key, 0)):
             size = sizes.get(key, 0)

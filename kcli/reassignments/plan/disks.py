@@ -7,11 +7,15 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import LogDirectory
 from kcli.errors import Failure
-from kcli.reassignments.plan.balancing.numbered import MAX_DISK_USE
+from kcli.reassignments.model import Policy
+from kcli.reassignments.plan.balancing.assignment import NEGLIGIBLE_BYTES
+from kcli.reassignments.plan.balancing.noise import SIZE_NOISE
+from kcli.reassignments.plan.disk_order import disk_spaces
 from kcli.text.units import format_size
 
-# A directory may hold this much more than its share. No move is made for fewer bytes than the least excess.
-MAX_RATIO, MIN_EXCESS = 1.05, 64 * 1024
+DEFAULT_POLICY = Policy()
+# A balance continues to this part of the tolerance, so that the next one finds nothing to do.
+_AIM = 0.5
 
 
 class DiskMove(NamedTuple):
@@ -25,7 +29,9 @@ class DiskMove(NamedTuple):
 class _Disks:
     """The online directories of a broker while a plan is made. A directory is *open* if it may get replicas."""
 
-    def __init__(self, broker: int, directories: Iterable[LogDirectory], closed: Collection[str] = ()) -> None:
+    def __init__(
+        self, broker: int, directories: Iterable[LogDirectory], max_disk: float, closed: Collection[str] = ()
+    ) -> None:
         online = [directory for directory in directories if not directory.error_code]
         if any(replica.future for directory in online for replica in directory.replicas):
             message = f"Replicas are moving between the directories of broker {broker}"
@@ -37,17 +43,29 @@ class _Disks:
         open_directories = [row for row in online if not row.is_cordoned and row.path not in closed]
         are_measured = all(row.total_bytes > 0 and row.usable_bytes >= 0 for row in open_directories)
         self.capacities = {row.path: row.total_bytes if are_measured else 1 for row in open_directories}
-        self._limits = {
-            row.path: MAX_DISK_USE * (self.used[row.path] + row.usable_bytes) if are_measured else math.inf
-            for row in open_directories
-        }
+        spaces = disk_spaces({broker: tuple(open_directories)})
+        self._limits = {path: self.used[path] + space.room(max_disk) for (_, path), space in spaces.items()}
 
     def fill(self, path: str, added: int = 0) -> float:
         return (self.used[path] + added) / self.capacities[path]
 
+    def ranked_fills(self) -> list[float]:
+        return sorted(map(self.fill, self.capacities), reverse=True)
+
+    def overloaded(self, tolerance: float) -> list[str]:
+        """The open directories that hold more than their shares and the tolerance, the fullest first."""
+        level = sum(self.used[path] for path in self.capacities) / max(1, sum(self.capacities.values()))
+        shares = {path: level * capacity for path, capacity in self.capacities.items()}
+        paths = [
+            path for path, share in shares.items() if self.used[path] - share > max(tolerance * share, NEGLIGIBLE_BYTES)
+        ]
+        return sorted(paths, key=self.fill, reverse=True)
+
     def emptiest(self, size: int) -> str | None:
         """The open directory that is least full with so many more bytes; None if they fit nowhere."""
-        roomy = [path for path in self.capacities if self.used[path] + size <= self._limits[path]]
+        roomy = [
+            path for path in self.capacities if not size or self.used[path] + size <= self._limits.get(path, math.inf)
+        ]
         return min(roomy, key=lambda path: (self.fill(path, size), len(self.replicas[path])), default=None)
 
     def move(self, key: TopicPartition, source: str, destination: str) -> None:
@@ -69,9 +87,12 @@ def _sizes(directory: LogDirectory) -> dict[TopicPartition, int]:
     return {(replica.topic, replica.partition): replica.size for replica in directory.replicas}
 
 
-def drain_directories(broker: int, directories: Sequence[LogDirectory], paths: Collection[str]) -> list[DiskMove]:
+def drain_directories(
+    broker: int, directories: Sequence[LogDirectory], paths: Collection[str], policy: Policy = DEFAULT_POLICY
+) -> list[DiskMove]:
     """Move all replicas of these directories to the broker's other ones, the largest first."""
-    disks, whole_broker = _Disks(broker, directories, paths), ("reassign", "drain", str(broker))
+    disks = _Disks(broker, directories, policy.max_disk, paths)
+    whole_broker = ("reassign", "drain", str(broker))
     for path in paths:
         if path not in (existing := [directory.path for directory in directories]):
             raise Failure(f"Broker {broker} has no log directory {path}", f"It has {', '.join(existing)}.")
@@ -91,27 +112,36 @@ def drain_directories(broker: int, directories: Sequence[LogDirectory], paths: C
 
 
 def balance_directories(
-    log_dirs: Mapping[int, Sequence[LogDirectory]], topics: Collection[str] | None = None, max_bytes: float = math.inf
+    log_dirs: Mapping[int, Sequence[LogDirectory]],
+    topics: Collection[str] | None = None,
+    max_bytes: float = math.inf,
+    policy: Policy = DEFAULT_POLICY,
 ) -> list[DiskMove]:
     """Fill the open directories of each broker to the same level. Only `topics` may move; None stands for all."""
     moves: list[DiskMove] = []
-    for broker, directories in sorted(log_dirs.items()):
-        disks = _Disks(broker, directories)
-        while step := _best_step(disks, topics, max_bytes):
+    for broker in sorted(log_dirs.keys() - policy.excluded):
+        disks = _Disks(broker, log_dirs[broker], policy.max_disk)
+        if not disks.overloaded(policy.tolerance):
+            continue
+        fills_before = disks.ranked_fills()
+        aim = _AIM * policy.tolerance
+        spare_bytes = max_bytes
+        while step := _best_step(disks, topics, spare_bytes, aim):
             disks.move(step.key, step.source, step.destination)
-            max_bytes -= step.size
-        moves += disks.moves()
+            spare_bytes -= step.size
+        # One directory may have grown by the noise, and another one shrunk.
+        fills = zip(fills_before, disks.ranked_fills(), strict=True)
+        if not disks.overloaded(aim) or any(after < (1 - 2 * SIZE_NOISE) * before for before, after in fills):
+            moves += disks.moves()
+            max_bytes = spare_bytes
     return moves
 
 
-def _best_step(disks: _Disks, topics: Collection[str] | None, max_bytes: float) -> DiskMove | None:
+def _best_step(disks: _Disks, topics: Collection[str] | None, max_bytes: float, tolerance: float) -> DiskMove | None:
     """The move that best relieves the fullest directory. It leaves both ends less full than that was."""
-    level = sum(disks.used[path] for path in disks.capacities) / max(1, sum(disks.capacities.values()))
-    for source in sorted(disks.capacities, key=disks.fill, reverse=True):
-        share = level * disks.capacities[source]
-        if disks.used[source] <= max(MAX_RATIO * share, share + MIN_EXCESS):
-            continue
-        best_peak, best_step = disks.fill(source, -MIN_EXCESS), None
+    for source in disks.overloaded(tolerance):
+        best_peak = disks.fill(source, -NEGLIGIBLE_BYTES)
+        best_step = None
         for key, size in disks.replicas[source].items():
             is_allowed = size <= max_bytes and (topics is None or key[0] in topics)
             if is_allowed and disks.fill(source, -size) < best_peak and (destination := disks.emptiest(size)):

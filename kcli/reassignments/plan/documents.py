@@ -33,6 +33,7 @@ def parse_plan(document: Mapping[str, Any]) -> ReassignmentPlan:
         parse_cordons(document.get("cordons", {})),
         topic_ids=document.get("topic_ids", {}),
         max_disk=document.get("max_disk"),
+        demoted=tuple(document.get("demoted", ())),
     )
 
 
@@ -81,6 +82,7 @@ def is_valid_plan(document: Any) -> bool:
         and type(document.get("cluster_id", "")) is str
         and _are_valid_rows(document.get("partitions", []))
         and _are_valid_cordons(document.get("cordons", {}))
+        and _are_broker_ids(document.get("demoted", []))
         and _has_valid_limits(document)
         and (
             "former" not in document
@@ -116,6 +118,7 @@ def is_valid_journal_entry(document: Any) -> bool:
         and type(document.get("outcome", "")) in (str, type(None))
         and _has_valid_limits(document)
         and (type(document.get("throttle")) in (int, type(None)) or document["throttle"] == "auto")
+        and _are_broker_ids(document.get("demoted", []))
         and type(document.get("claims", [])) is list
         and all(map(_is_valid_claim, document.get("claims", [])))
         and all(_are_valid_cordons(document.get(field, {})) for field in ("cordons", "former_cordons"))
@@ -143,6 +146,10 @@ def _is_valid_claim(row: Any) -> bool:
         and (row.get("kind") == "topic" or (row.get("kind") == "broker" and row["name"].isdecimal()))
         and all(type(row.get(field)) in (str, type(None)) for field in ThrottleClaim._fields)
     )
+
+
+def _are_broker_ids(brokers: Any) -> bool:
+    return type(brokers) is list and all(type(broker) is int for broker in brokers)
 
 
 def _are_valid_cordons(cordons: Any) -> bool:

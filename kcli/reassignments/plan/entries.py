@@ -12,7 +12,15 @@ Entries = Sequence[RecordedReassignment]
 
 def plan_of(entry: RecordedReassignment) -> ReassignmentPlan:
     former = {target.key: target.replicas for target in entry.former}
-    return ReassignmentPlan(entry.plan, entry.cluster_id, former, entry.cordons, entry.topic_ids or {}, entry.max_disk)
+    return ReassignmentPlan(
+        entry.plan,
+        entry.cluster_id,
+        former,
+        entry.cordons,
+        topic_ids=entry.topic_ids or {},
+        max_disk=entry.max_disk,
+        demoted=entry.demoted,
+    )
 
 
 def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:

@@ -1,18 +1,28 @@
 """Sentences about what a plan could not know or could not reach, and what would help."""
 
-from collections.abc import Collection, Iterator
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
 
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
-from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.model import Moves, ReplicaLayout
+from kcli.reassignments.plan.balancing import copyable_partitions, reorderable_partitions
 from kcli.reassignments.plan.balancing.skew import Overload, UnevenLeaders
 from kcli.reassignments.plan.comparison import Balance
+from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 from kcli.text.units import format_size
 
 MAX_NAMED = 3
 LEADER_TRAFFIC = "leader traffic"
 # A partition with this part of a broker's share of traffic leaves its leader too little room for other topics.
-_HOT_PARTITION = 0.25
+_HOT_PARTITION = 0.5
+# Brokers, Streams, Connect and MirrorMaker keep state in topics with such names, and find it by the partition count.
+_STATE_TOPIC = re.compile(
+    r"_.*|.*[-.](changelog|repartition|internal)|.*-subscription-.*-topic"
+    r"|(.*connect.*|mm2)-(offsets?|configs?|status|statuses)"
+)
+NOT_WORTH_COPIES = "No move that fits gains enough to be worth its bytes."
 
 
 def unknown_weights(layout: ReplicaLayout) -> Iterator[str]:
@@ -20,15 +30,35 @@ def unknown_weights(layout: ReplicaLayout) -> Iterator[str]:
         if unknown := layout.partitions.keys() - amounts.keys():
             partitions = _partitions(unknown) if amounts else "all partitions"
             yield f"The {name} of {partitions} is unknown, and is left out of the balance."
-    if layout.disks and (brokers := layout.brokers.keys() - layout.cordoned - layout.disks.keys()):
+    if layout.disks and (brokers := layout.open_brokers - layout.disks.keys()):
         yield f"The capacity of {_brokers(brokers)} is unknown, so all disks count as equally large."
 
 
 def left_out_brokers(layout: ReplicaLayout) -> Iterator[str]:
-    down = set[int]().union(*layout.partitions.values()) - layout.brokers.keys()
-    for state, brokers in (("cordoned", layout.cordoned), ("not alive", down)):
+    states = {"cordoned": layout.cordoned, "not alive": layout.dead_brokers, "excluded": layout.policy.excluded}
+    for state, brokers in states.items():
         if brokers:
             yield f"Left out of the balance, because {state}: {_brokers(brokers)}."
+    if fixed := layout.partitions.keys() - copyable_partitions(layout, reorderable_partitions(layout)):
+        yield f"Not moved, because one of their replicas is on a dead or cordoned broker: {_partitions(fixed)}."
+
+
+def demoted_brokers(demotions: Mapping[int, str | None]) -> Iterator[str]:
+    """A sentence for each demoted broker, given the entry of the journal that has demoted it, if that is known."""
+    for broker, entry in sorted(demotions.items()):
+        ending = f" until 'kcli reassign rollback {entry}'" if entry else ""
+        yield f"Broker {broker} is demoted, and gets no leaders{ending}."
+
+
+def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartition], tuple[str, ...]]:
+    """The moves that the controller would reject or never end, and a sentence for each broker that is the reason."""
+    controller = controller_of(layout)
+    rejected = defaultdict[str, list[TopicPartition]](list)
+    for key, replicas in moves.items():
+        if obstacle := find_obstacle(controller, layout.partitions[key], replicas):
+            rejected[str(obstacle)].append(key)
+    sentences = tuple(f"Left out, because {reason}: {_partitions(keys)}." for reason, keys in sorted(rejected.items()))
+    return {key for keys in rejected.values() for key in keys}, sentences
 
 
 def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
@@ -51,9 +81,14 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
     if balance.skew is None:
         return
     advice = restriction and f"A plan without {restriction} may do better."
-    if balance.skew.in_too_few_racks and not leaders_only:
-        remedy = advice or "The disks in the other racks have no room for them."
-        yield f"In fewer racks than possible: {_partitions(balance.skew.in_too_few_racks)}. {remedy}"
+    faults = {
+        "Unevenly spread over the racks": balance.skew.in_uneven_racks,
+        "On brokers that their placement rules do not allow": balance.skew.misplaced,
+    }
+    for fault, keys in faults.items():
+        if keys and not leaders_only:
+            remedy = advice or "They cannot move, or no broker that may get them has room."
+            yield f"{fault}: {_partitions(keys)}. {remedy}"
     # One partition is often the cause of several overloads; the first of them is enough.
     causes = dict[TopicPartition, Overload]()
     for overload in balance.skew.overloads:
@@ -66,16 +101,18 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
 
 def _uneven_leaders_text(uneven: UnevenLeaders, advice: str | None) -> str:
     fact = f"The leaders of {few_of(uneven.topics, most=MAX_NAMED)} are left unevenly spread."
-    if advice or uneven.rate <= _HOT_PARTITION * uneven.share:
+    if advice or uneven.partition is None or uneven.rate <= _HOT_PARTITION * uneven.share:
         return f"{fact} {advice or 'Even disks and even traffic come first.'}"
     topic, partition = uneven.partition
     return (
         f"{fact} {topic}-{partition} is in the way: it alone has {format_size(uneven.rate)}/s, and a broker's fair"
-        f" share of leader traffic is {format_size(uneven.share)}/s. {_more_partitions(topic)}"
+        f" share of leader traffic is {format_size(uneven.share)}/s. {_remedy_for_heavy_partition(topic)}"
     )
 
 
-def _more_partitions(topic: str) -> str:
+def _remedy_for_heavy_partition(topic: str) -> str:
+    if _STATE_TOPIC.fullmatch(topic):
+        return f"{topic} is an internal topic, whose partition count must stay. Look for the client that fills it."
     return f"More partitions in {topic}, or keys that spread better, would help."
 
 
@@ -85,10 +122,11 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
     amount, share = (format_size(value) + ("" if is_disk else "/s") for value in (overload.amount, overload.share))
     load = "data" if is_disk else overload.load
     fact = f"Broker {overload.broker} is left with {overload.ratio:.2f} times its fair share of {share} of {load}."
-    remedy = _more_partitions(topic)
-    if overload.amount > overload.share * overload.limit:
-        return f"{fact} {topic}-{partition} is in the way: it alone has {amount}. {remedy}"
-    return f"{fact} Its heaviest partition is {topic}-{partition} with {amount}. {advice or remedy}"
+    if overload.is_caused_by_partition:
+        return f"{fact} {topic}-{partition} is in the way: it alone has {amount}. {_remedy_for_heavy_partition(topic)}"
+    if advice:
+        return f"{fact} {advice}"
+    return fact if overload.load == LEADER_TRAFFIC else f"{fact} {NOT_WORTH_COPIES}"
 
 
 def _partitions(keys: Collection[TopicPartition]) -> str:

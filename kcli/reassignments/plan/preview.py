@@ -1,12 +1,15 @@
 """The effects of planned moves: the load of each broker, bytes to copy, duration, and warnings."""
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
-from kcli.reassignments.model import BrokerChange, BrokerLoad, MovePreview, ReplicaLayout, Replicas
+from kcli.reassignments.model import BrokerChange, BrokerLoad, Disk, MovePreview, ReplicaLayout, Replicas
 from kcli.reassignments.plan.copies import MOVES_PER_BROKER, Copy, copy_seconds, throttle_warnings
+from kcli.reassignments.plan.racks import crowding
 from kcli.reassignments.plan.replica_placement import BrokerLoads
+from kcli.text.units import count_of, format_size
 
 LOW_DISK_SPACE = 0.05  # of a disk: a warning is given if less than this stays free
 MAX_NAMED = 5  # partitions in a warning
@@ -19,32 +22,32 @@ def preview(
     throttle: int | None = None,
     moves_per_broker: int = MOVES_PER_BROKER,
     min_isr: Mapping[str, int] = {},
-    disks: Mapping[int, tuple[int, int]] = {},
 ) -> MovePreview:
     """The effects of moves on the brokers, and warnings.
 
     throttle  bytes per second that each broker may send, and receive; None: no limit
     min_isr   min.insync.replicas of topics
-    disks     (total, usable) bytes of the brokers that report them
     """
     before, after = BrokerLoads(layout), BrokerLoads(layout.after(moves))
-    incoming, copies = dict.fromkeys(layout.brokers, 0), 0
+    disks = layout.disks
+    incoming = dict.fromkeys(layout.brokers, 0)
+    copies = 0
     for key, replicas in moves.items():
         for broker in {*replicas} - {*layout.partitions[key]}:
             incoming[broker] = incoming.get(broker, 0) + layout.sizes.get(key, 0)
             copies += 1
     rows = tuple(
         BrokerChange(
-            broker,
-            layout.brokers[broker].rack,
-            _load(before, broker),
-            _load(after, broker),
-            incoming[broker],
-            disks[broker][1] - incoming[broker] if broker in disks else None,
+            broker=broker,
+            rack=layout.brokers[broker].rack,
+            before=_load(before, broker),
+            after=_load(after, broker),
+            incoming=incoming[broker],
+            free=disks[broker].free + before.bytes[broker] - after.bytes[broker] if broker in disks else None,
         )
         for broker in sorted(layout.brokers)
     )
-    warnings = (*_too_few_replicas(moves, min_isr), *_fewer_racks(layout, moves, after), *_low_disk_space(rows, disks))
+    warnings = (*_too_few_replicas(layout, moves, min_isr), *_worse_racks(layout, moves), *_low_disk_space(rows, disks))
     seconds = None
     if throttle is not None:
         planned = [_copy(layout, key, replicas) for key, replicas in moves.items()]
@@ -65,43 +68,48 @@ def _load(loads: BrokerLoads, broker: int) -> BrokerLoad:
     return BrokerLoad(loads.replicas[broker], loads.leaders[broker], loads.bytes[broker])
 
 
-def _too_few_replicas(moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]) -> Iterator[str]:
-    factors = dict[str, int]()
-    for (topic, _), replicas in moves.items():
-        factors[topic] = min(len(replicas), factors.get(topic, len(replicas)))
-    for topic, factor in sorted(factors.items()):
-        required = min_isr.get(topic, 1)
+def _too_few_replicas(
+    layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]
+) -> Iterator[str]:
+    """Warnings about topics whose new replication factor leaves no replica to spare."""
+    topics = defaultdict[tuple[int, int], set[str]](set)
+    for key, replicas in moves.items():
+        if len(replicas) != len(layout.partitions[key]):
+            topics[len(replicas), min_isr.get(key[0], 1)].add(key[0])
+    for (factor, required), names in sorted(topics.items()):
+        subject = f"{few_of(sorted(names), most=MAX_NAMED)} would have {count_of(factor, 'replica')}"
         if factor < required:
+            # KAFKA-15583
             yield (
-                f"{topic} would have {factor} replica(s), and its min.insync.replicas is {required}: "
-                "no producer with acks=all could write"
+                f"{subject}, and min.insync.replicas is {required}: writes with acks=all are then acknowledged by "
+                f"only {factor}, or fail before Kafka 3.7"
             )
         elif 1 < factor == required:
-            yield (
-                f"{topic} would have as many replicas as its min.insync.replicas, {required}: "
-                "each restart of a broker stops producers with acks=all"
-            )
+            yield f"{subject}, as many as min.insync.replicas: each restart of a broker stops producers with acks=all"
 
 
-def _fewer_racks(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas], loads: BrokerLoads) -> Iterator[str]:
-    """A warning about partitions that would be in fewer racks than now, unless they have fewer replicas."""
-    affected = []
+def _worse_racks(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
+    """Warnings about partitions that would be in fewer racks than now, or less evenly spread over them."""
+    affected = defaultdict[str, list[TopicPartition]](list)
     for key, replicas in moves.items():
-        new_racks, old_racks = ({loads.rack(broker) for broker in row} for row in (replicas, layout.partitions[key]))
-        if len(new_racks) < min(len(old_racks), len(replicas)):
-            affected.append(key)
-    if affected:
-        yield f"in fewer racks than now: {_names(affected)}"
+        new_racks = [*map(layout.rack, replicas)]
+        old_racks = [*map(layout.rack, layout.partitions[key])]
+        if len({*new_racks}) < min(len({*old_racks}), len(replicas)):
+            affected["in fewer racks than now"].append(key)
+        elif len(new_racks) == len(old_racks) and crowding(new_racks) > crowding(old_racks):
+            affected["less evenly spread over the racks than now"].append(key)
+    for warning, keys in affected.items():
+        yield f"{warning}: {_names(keys)}"
 
 
-def _low_disk_space(rows: Sequence[BrokerChange], disks: Mapping[int, tuple[int, int]]) -> Iterator[str]:
+def _low_disk_space(rows: Sequence[BrokerChange], disks: Mapping[int, Disk]) -> Iterator[str]:
     for row in rows:
         if row.free is None or not row.incoming:
             continue
         if row.free < 0:
-            yield f"broker {row.broker} has not enough disk space: {-row.free} bytes are missing"
-        elif row.free < LOW_DISK_SPACE * disks[row.broker][0]:
-            yield f"broker {row.broker} would have only {row.free} bytes left"
+            yield f"broker {row.broker} has not enough disk space: {format_size(-row.free)} are missing"
+        elif row.free < LOW_DISK_SPACE * disks[row.broker].capacity:
+            yield f"broker {row.broker} would have only {format_size(row.free)} left"
 
 
 def copy_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
@@ -112,7 +120,7 @@ def copy_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas
         yield f"none of their brokers is alive, and nothing can be copied before one is: {_names(offline)}"
     unknown_size = [key for key in to_copy if key not in layout.sizes]
     if unknown_size:
-        yield f"their size is unknown, and counts as 0 here: {_names(unknown_size)}"
+        yield f"their size is unknown, and is left out of these figures: {_names(unknown_size)}"
 
 
 def _names(keys: Sequence[TopicPartition]) -> str:

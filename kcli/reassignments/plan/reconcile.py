@@ -13,12 +13,12 @@ from typing import NamedTuple
 
 from kcli.client.model import ZERO_ID, TopicPartition
 from kcli.client.model.moves import ReplicaKey, TargetReplicas
-from kcli.reassignments.model import Replicas
+from kcli.reassignments.model import MAX_DISK, Replicas
 from kcli.reassignments.plan import disk_order, throttle_claims, throttles
 from kcli.reassignments.plan.controller_rules import awaited_replicas, find_obstacle
 from kcli.reassignments.plan.copies import Copy
 from kcli.reassignments.plan.copies_in_flight import copies_in_flight, partition_sizes
-from kcli.reassignments.plan.disk_order import MAX_DISK, DiskUse
+from kcli.reassignments.plan.disk_order import DiskUse
 from kcli.reassignments.plan.next_batch import Pace, next_batch
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.throttle_claims import ConfigChanges, Throttle, ThrottleUse

@@ -5,11 +5,14 @@ Each of them only names the allowed brokers and the replication factor; `balanci
 
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import cache
 
-from kcli.client.model import Broker, TopicPartition
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure
-from kcli.reassignments.model import Moves, Placement, PlacementRule, ReplicaLayout, Replicas
+from kcli.reassignments.model import Moves, Placement, PlacementRule, ReplicaLayout, Replicas, TopicRule
 from kcli.reassignments.plan import balancing
+from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
+from kcli.reassignments.plan.directories import layout_after, order_moves
 from kcli.text.spelling import did_you_mean
 
 # An advice names no more topics than this.
@@ -20,7 +23,6 @@ class BrokerLoads:
     """The number of replicas, leaders and bytes on each broker, while a plan is made."""
 
     def __init__(self, layout: ReplicaLayout) -> None:
-        self.brokers = layout.brokers
         self._sizes = layout.sizes
         self.replicas = dict.fromkeys(layout.brokers, 0)
         self.bytes = dict.fromkeys(layout.brokers, 0)
@@ -42,34 +44,35 @@ class BrokerLoads:
         self.count(key, before, -1)
         self.count(key, after, 1)
 
-    def rack(self, broker: int) -> str | None:
-        """The rack of a live broker; a broker without one counts as a rack of its own."""
-        known = self.brokers.get(broker)
-        return None if known is None else known.rack or f"\0{broker}"
-
 
 def drain(layout: ReplicaLayout, leaving: Collection[int], successor: int | None = None) -> Moves:
     """Move all replicas away from brokers. It fails if too few brokers remain, or one is unknown.
 
-    successor  takes their place in each partition that it does not have yet, also as the preferred leader
+    successor  takes their place in each partition that it may have and does not have yet, also as the preferred leader
     """
-    _check_brokers(layout, leaving)
+    check_brokers(layout, leaving)
     leaving = frozenset(leaving)
     remaining = frozenset(layout.brokers.keys() - leaving)
     replaced = {} if successor is None else _replace(layout, leaving, successor)
-    layout = layout.after(replaced)
+    # A replica that the controller would reject or wait for has to be replaced, too.
     placements = {
         key: Placement(remaining, len(replicas))
-        for key, replicas in layout.partitions.items()
+        for key, replicas in layout.after(replaced).partitions.items()
         if not leaving.isdisjoint(replicas)
+        or (key in replaced and find_obstacle(controller_of(layout), layout.partitions[key], replicas))
     }
+    if replaced:
+        order = order_moves(layout, replaced)
+        order.check(layout.policy.max_disk)
+        layout = layout_after(layout, order)
+    placements = _within_rules(layout, placements)
     if impossible := _impossible(layout, placements):
         raise _too_few_brokers(layout, impossible, placements)
-    return replaced | balancing.place(layout, placements)
+    return replaced | _place(layout, placements)
 
 
 def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> Moves:
-    _check_brokers(layout, [successor])
+    check_brokers(layout, [successor])
     refusal = f"Broker {successor} cannot take the replicas"
     if successor in leaving:
         raise Failure(f"{refusal}: it is drained itself", "Name another broker after --to.")
@@ -79,9 +82,11 @@ def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> 
         raise Failure(f"{refusal}: it is cordoned", "To lift the cordon:", command=_lift_cordon(successor))
     moves = Moves()
     for key, replicas in layout.partitions.items():
-        if successor not in replicas and not leaving.isdisjoint(replicas):
+        is_allowed = layout.allowed_brokers(key[0], frozenset({successor}))
+        if is_allowed and successor not in replicas and not leaving.isdisjoint(replicas):
             first = next(broker for broker in replicas if broker in leaving)
-            moves[key] = tuple(successor if broker == first else broker for broker in replicas)
+            new_replicas = [successor if broker == first else broker for broker in replicas]
+            moves[key] = tuple(sorted(new_replicas, key=layout.policy.demoted.__contains__))
     return moves
 
 
@@ -89,11 +94,30 @@ def _lift_cordon(broker: int) -> tuple[str, ...]:
     return "configs", "--alter", "--broker", str(broker), "--delete-config", "cordoned.log.dirs"
 
 
+def _within_rules(
+    layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]
+) -> dict[TopicPartition, Placement]:
+    allowed_brokers = cache(layout.allowed_brokers)
+    return {key: Placement(allowed_brokers(key[0], brokers), factor) for key, (brokers, factor) in placements.items()}
+
+
 def _usable(layout: ReplicaLayout, key: TopicPartition, placement: Placement) -> frozenset[int]:
-    """The brokers that may hold a partition. A cordoned one may keep it, but not get it."""
+    """The brokers that may hold a partition. A cordoned one keeps it if nothing changes, or the release allows it."""
     if not layout.cordoned:
         return placement.brokers
-    return placement.brokers - layout.cordoned.difference(layout.partitions[key])
+    replicas = layout.partitions[key]
+    is_in_place = len(replicas) == placement.factor and placement.brokers.issuperset(replicas)
+    staying = [
+        broker
+        for broker in layout.cordoned.intersection(replicas)
+        if is_in_place or not find_obstacle(controller_of(layout), replicas, (broker,))
+    ]
+    return placement.brokers - layout.cordoned.difference(staying)
+
+
+def _place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
+    usable = {key: row._replace(brokers=_usable(layout, key, row)) for key, row in placements.items()}
+    return balancing.place(layout, usable)
 
 
 def _impossible(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> list[TopicPartition]:
@@ -109,7 +133,8 @@ def _cannot_place(layout: ReplicaLayout, key: TopicPartition, placement: Placeme
         cordoned = sorted(placement.brokers - usable)
         advice = f"Cordoned: {', '.join(map(str, cordoned))}. Add a broker, or lift a cordon:"
         return Failure(message, advice, command=_lift_cordon(cordoned[0]))
-    return Failure(message, f"They are: {', '.join(map(str, sorted(usable))) or 'none'}.")
+    reason = "The placement rules allow" if key[0] in layout.policy.rules else "They are"
+    return Failure(message, f"{reason}: {', '.join(map(str, sorted(usable))) or 'none'}.")
 
 
 def _too_few_brokers(
@@ -117,7 +142,7 @@ def _too_few_brokers(
 ) -> Failure:
     """The failure of a drain that would leave partitions with more replicas than brokers."""
     failure = _cannot_place(layout, impossible[0], placements[impossible[0]])
-    if failure.command:
+    if failure.command or impossible[0][0] in layout.policy.rules:
         return failure
     factor = min(len(_usable(layout, key, placements[key])) for key in impossible)
     if not factor:
@@ -131,40 +156,65 @@ def _too_few_brokers(
 
 def set_replication_factor(layout: ReplicaLayout, topics: str, factor: int) -> Moves:
     """Change the replication factor of the topics that a regular expression matches."""
-    names, placement = matching_topics(layout, topics), Placement(frozenset(layout.brokers), factor)
+    names, placement = _matching_topics(layout, topics), Placement(frozenset(layout.brokers), factor)
     return place_replicas(layout, {key: placement for key in layout.partitions if key[0] in names})
 
 
+def with_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> ReplicaLayout:
+    """The layout whose plans follow these rules."""
+    allowed = {rule: TopicRule(_allowed_brokers(layout, rule), rule.leaders) for rule in rules}
+    return layout.with_policy(rules={topic: allowed[rule] for topic, rule in _rule_by_topic(layout, rules).items()})
+
+
+def check_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> None:
+    """Raise Failure if a rule names a broker that the cluster does not have."""
+    named_brokers = (broker for rule in rules for broker in (*(rule.brokers or ()), *rule.leaders))
+    check_brokers(layout, named_brokers, " in the placement rules")
+
+
 def apply_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> Moves:
-    """Move partitions to where the first rule that matches their topic allows them."""
-    placements = dict[TopicPartition, Placement]()
-    topics = _topics(layout)
-    matchers = [(_topic_matcher(rule.topics, topics), _allowed_brokers(layout, rule), rule) for rule in rules]
-    rule_of = {name: next((matcher for matcher in matchers if matcher[0](name)), None) for name in topics}
-    for key, replicas in layout.partitions.items():
-        if matcher := rule_of[key[0]]:
-            _, allowed, rule = matcher
-            placements[key] = Placement(allowed, rule.factor or len(replicas), rule.leaders)
-    return place_replicas(layout, placements)
+    """Move partitions to where the first rule that matches their topic allows them, with the factor that it names."""
+    check_rules(layout, rules)
+    rule_by_topic = _rule_by_topic(layout, rules)
+    alive = frozenset(layout.brokers)
+    placements = {
+        key: Placement(alive, rule_by_topic[key[0]].factor or len(replicas))
+        for key, replicas in layout.partitions.items()
+        if key[0] in rule_by_topic
+    }
+    return place_replicas(with_rules(layout, rules), placements)
 
 
-def unused_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> list[str]:
-    """A line for each rule that matches no topic."""
+def _rule_by_topic(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> dict[str, PlacementRule]:
     topics = _topics(layout)
-    unused = [rule.topics for rule in rules if not any(map(_topic_matcher(rule.topics, topics), topics))]
+    return {topic: rule for rule in reversed(rules) for topic in filter(_topic_matcher(rule.topics, topics), topics)}
+
+
+def unused_expressions(layout: ReplicaLayout, expressions: Iterable[str]) -> list[str]:
+    """A line for each regular expression that matches no topic."""
+    topics = _topics(layout)
+    unused = [text for text in expressions if not any(map(_topic_matcher(text, topics), topics))]
     return [
         " ".join(filter(None, (f"No topic matches '{text}'.", did_you_mean(text, sorted(topics))))) for text in unused
     ]
 
 
+def selected_topics(layout: ReplicaLayout, included: str | None, excluded: Iterable[str]) -> set[str]:
+    """The topics that match `included`, or all for None, without those that match one of `excluded`."""
+    all_topics = _topics(layout)
+    topics = all_topics if included is None else _matching_topics(layout, included)
+    return topics.difference(*(filter(_topic_matcher(text, all_topics), topics) for text in excluded))
+
+
 def place_replicas(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
     """The changes that give partitions their placements. It fails if one of them allows too few brokers."""
+    placements = _within_rules(layout, placements)
     if impossible := _impossible(layout, placements):
         raise _cannot_place(layout, impossible[0], placements[impossible[0]])
-    return balancing.place(layout, placements)
+    return _place(layout, placements)
 
 
-def matching_topics(layout: ReplicaLayout, topics: str) -> set[str]:
+def _matching_topics(layout: ReplicaLayout, topics: str) -> set[str]:
     """The topics that a regular expression matches. Raises Failure: there are none, or the expression is wrong."""
     all_topics = _topics(layout)
     names = {*filter(_topic_matcher(topics, all_topics), all_topics)}
@@ -193,19 +243,14 @@ def _topic_matcher(text: str, topics: Collection[str]) -> Callable[[str], object
 
 
 def _allowed_brokers(layout: ReplicaLayout, rule: PlacementRule) -> frozenset[int]:
-    _check_brokers(layout, rule.brokers or ())
-    _check_brokers(layout, rule.leaders)
-
-    def is_allowed(broker: Broker) -> bool:
-        return (rule.brokers is None or broker.id in rule.brokers) and (rule.racks is None or broker.rack in rule.racks)
-
-    return frozenset(broker.id for broker in layout.brokers.values() if is_allowed(broker))
+    """The rack of a broker that is down is unknown, so its replicas do not count as misplaced."""
+    in_racks = {broker.id for broker in layout.brokers.values() if rule.racks is None or broker.rack in rule.racks}
+    brokers = layout.dead_brokers | in_racks
+    return brokers if rule.brokers is None else brokers.intersection(rule.brokers)
 
 
-def _check_brokers(layout: ReplicaLayout, brokers: Iterable[int]) -> None:
-    """Check that each broker is alive or has replicas. Raises Failure."""
-    with_replicas = {broker for replicas in layout.partitions.values() for broker in replicas}
-    unknown = sorted({*brokers} - layout.brokers.keys() - with_replicas)
-    if unknown:
+def check_brokers(layout: ReplicaLayout, brokers: Iterable[int], source: str = "") -> None:
+    """Check that each broker is alive or has replicas. Raises Failure, whose message ends with `source`."""
+    if (not_alive := {*brokers} - layout.brokers.keys()) and (unknown := not_alive - layout.dead_brokers):
         live_brokers = ", ".join(map(str, sorted(layout.brokers)))
-        raise Failure(f"Unknown broker id {unknown[0]}", f"The live brokers are: {live_brokers}.")
+        raise Failure(f"Unknown broker id {min(unknown)}{source}", f"The live brokers are: {live_brokers}.")

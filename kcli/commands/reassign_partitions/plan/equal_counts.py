@@ -3,7 +3,7 @@
 *Replicas.* Each broker has a quota: the average, rounded up for those that have most replicas, and down for the others.
 A replica moves from a broker above its quota to one below it. The first has more partitions than the second, so it has
 at least one that the second lacks: without racks all quotas are reached, with as many moves as there are replicas above
-quotas, which is the minimum. With racks, a move may not reduce the number of racks that a partition is in. If no such
+quotas, which is the minimum. With racks, a move may not spread a partition less evenly over them. If no such
 move exists, a replica is moved by way of a third broker; if that is not possible either, the brokers stay unbalanced.
 Of all partitions that could move, the one is chosen whose size best evens out the bytes of the two brokers.
 
@@ -19,6 +19,7 @@ from itertools import pairwise
 
 from kcli.client.model import TopicPartition
 from kcli.reassignments.model import Moves, ReplicaLayout, Replicas
+from kcli.reassignments.plan.balancing import copyable_partitions, reorderable_partitions
 from kcli.reassignments.plan.replica_placement import BrokerLoads
 
 MAX_CANDIDATES = 64  # partitions of a broker that are compared for one move
@@ -32,9 +33,13 @@ def balance(layout: ReplicaLayout) -> Moves:
 
 def balance_leaders(layout: ReplicaLayout) -> Moves:
     """The changes in the order of replicas that give each live broker an equal number of partitions to lead."""
-    loads, assignment = BrokerLoads(layout), dict(layout.partitions)
+    loads = BrokerLoads(layout)
+    assignment = dict(layout.partitions)
+    leaders = [broker for broker in layout.brokers if broker in layout.open_brokers - layout.policy.demoted]
+    ruled_topics = {topic for topic, rule in layout.policy.rules.items() if rule.leaders}
+    reorderable = reorderable_partitions(layout)
     # transferable[a][b]: the partitions that a leads and b could lead
-    transferable: dict[int, dict[int, dict[TopicPartition, None]]] = {broker: {} for broker in layout.brokers}
+    transferable: dict[int, dict[int, dict[TopicPartition, None]]] = {broker: {} for broker in leaders}
 
     def add(key: TopicPartition, replicas: Replicas) -> None:
         if replicas and replicas[0] in transferable:
@@ -48,8 +53,9 @@ def balance_leaders(layout: ReplicaLayout) -> Moves:
                 del transferable[replicas[0]][follower][key]
 
     for key, replicas in assignment.items():
-        add(key, replicas)
-    while (chain := _transfer_chain(transferable, loads.leaders)) is not None:
+        if key in reorderable and key[0] not in ruled_topics:
+            add(key, replicas)
+    while (chain := _transfer_chain(transferable, {broker: loads.leaders[broker] for broker in leaders})) is not None:
         for old_leader, new_leader in pairwise(chain):
             key = next(iter(transferable[old_leader][new_leader]))
             before = assignment[key]
@@ -92,14 +98,16 @@ class _ReplicaBalancer:
         self._layout = layout
         self._loads = BrokerLoads(layout)
         self._assignment = dict(layout.partitions)
-        self._racks = {broker: self._loads.rack(broker) for broker in layout.brokers}
+        self._racks = {broker: layout.rack(broker) for broker in layout.brokers}
+        self._copyable = copyable_partitions(layout, reorderable_partitions(layout))
         self._quotas = self._compute_quotas()
         # Whether a partition can move from one broker to another depends only on its replicas. So each pair of brokers
         # examines it once, and again whenever its replicas have changed: then it is appended to these lists again.
         self._partitions: dict[int, list[TopicPartition]] = {broker: [] for broker in layout.brokers}
         self._searches: dict[tuple[int, int], _Search] = {}
         for key in self._assignment:
-            self._append(key)
+            if key in self._copyable:
+                self._append(key)
 
     def _append(self, key: TopicPartition) -> None:
         for broker in self._assignment[key]:
@@ -107,10 +115,9 @@ class _ReplicaBalancer:
                 self._partitions[broker].append(key)
 
     def _compute_quotas(self) -> dict[int, int]:
-        """A cordoned broker has no quota: it neither gets nor loses replicas."""
-        counts = {
-            broker: count for broker, count in self._loads.replicas.items() if broker not in self._layout.cordoned
-        }
+        """A cordoned or excluded broker has no quota: it neither gets nor loses replicas."""
+        open_brokers = self._layout.open_brokers
+        counts = {broker: count for broker, count in self._loads.replicas.items() if broker in open_brokers}
         average, remainder = divmod(sum(counts.values()), max(len(counts), 1))
         fullest = sorted(counts, key=lambda broker: (-counts[broker], broker))[:remainder]
         return {broker: average + (broker in fullest) for broker in counts}
@@ -177,15 +184,18 @@ class _ReplicaBalancer:
         return min(candidates, key=lambda key: (abs(sizes.get(key, 0) - ideal_size), key), default=None)
 
     def _can_move(self, key: TopicPartition, source: int, destination: int) -> bool:
-        """Whether a replica can move between these brokers without reducing the number of racks of its partition."""
-        replicas, racks = self._assignment[key], self._racks
+        """Whether a replica can move between these brokers within the policy, and with racks as even as before."""
+        replicas = self._assignment[key]
         if source not in replicas or destination in replicas:
             return False
-        old_rack, new_rack = racks[source], racks[destination]
-        if old_rack == new_rack:
-            return True
-        other_racks = [racks.get(broker) for broker in replicas if broker != source]
-        return old_rack in other_racks or new_rack not in other_racks
+        policy = self._layout.policy
+        rule = policy.rules.get(key[0])
+        if rule and (destination not in rule.brokers or source in rule.leaders):
+            return False
+        if destination in policy.demoted and source in replicas[:1]:
+            return False
+        other_racks = [self._racks[broker] for broker in replicas if broker != source]
+        return other_racks.count(self._racks[destination]) <= other_racks.count(self._racks[source])
 
     def _move(self, key: TopicPartition, source: int, destination: int) -> None:
         before = self._assignment[key]

@@ -10,7 +10,9 @@ from typing import Any
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.errors import Setup
-from kcli.reassignments.model import ClusterLayout, Disk, ReplicaLayout
+from kcli.reassignments.model import ClusterLayout, Disk, Policy, ReplicaLayout
+from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
+from kcli.reassignments.plan.disk_order import is_disk
 from kcli.reassignments.plan.documents import MAX_INT
 from kcli_protocol.errors import ErrorCode
 
@@ -24,7 +26,7 @@ def snapshot_document(cluster: ClusterLayout, min_isr: Mapping[str, int]) -> dic
     layout = cluster.layout
     paths = {
         (stored.topic, stored.partition, broker): directory.path
-        for broker, directories in cluster.log_dirs.items()
+        for broker, directories in layout.log_dirs.items()
         if directories and len(directories) > 1
         for directory in directories
         for stored in directory.replicas
@@ -53,7 +55,7 @@ def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
             "cordoned": directory.is_cordoned,
             "online": not directory.error_code,
         }
-        for directory in cluster.log_dirs.get(broker) or ()
+        for directory in layout.log_dirs.get(broker) or ()
     ]
     return {
         "id": broker,
@@ -61,6 +63,7 @@ def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
         "capacityBytes": capacity,
         "freeBytes": free,
         "cordoned": broker in layout.cordoned,
+        **({"demoted": True} if broker in layout.policy.demoted else {}),
         "directories": directories,
     }
 
@@ -138,21 +141,26 @@ def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
     for key, size in sizes.items():
         for broker in rows[key]["replicas"]:
             used[broker] += size
+    log_dirs = _log_dirs(alive, rows, used)
+    # The sizes of a whole broker count, so that editing them is enough for a broker with one directory.
+    disks = broker_disks(log_dirs) | {
+        broker: Disk(capacity, _known(row, "freeBytes", max(0, capacity - used[broker])))
+        for broker, row in alive.items()
+        if (capacity := row.get("capacityBytes"))
+    }
     layout = ReplicaLayout(
-        {broker: Broker(broker, "", 0, row.get("rack") or None) for broker, row in alive.items()},
-        {key: tuple(row["replicas"]) for key, row in rows.items()},
-        sizes,
-        {key: tuple(row["isr"]) for key, row in rows.items() if "isr" in row},
-        {key: round(rate) for key, row in rows.items() if (rate := row.get("writeBytesPerSecond")) is not None},
-        {
-            broker: Disk(capacity, _known(row, "freeBytes", max(0, capacity - used[broker])))
-            for broker, row in alive.items()
-            if (capacity := row.get("capacityBytes"))
-        },
-        frozenset(broker for broker, row in alive.items() if row.get("cordoned")),
+        brokers={broker: Broker(broker, "", 0, row.get("rack") or None) for broker, row in alive.items()},
+        partitions={key: tuple(row["replicas"]) for key, row in rows.items()},
+        sizes=sizes,
+        isr={key: tuple(row["isr"]) for key, row in rows.items() if "isr" in row},
+        rates={key: round(rate) for key, row in rows.items() if (rate := row.get("writeBytesPerSecond")) is not None},
+        disks=disks,
+        cordoned=cordoned_brokers(log_dirs) | {broker for broker, row in alive.items() if row.get("cordoned")},
+        log_dirs=log_dirs,
+        policy=Policy(demoted=frozenset(row["id"] for row in document["brokers"] if row.get("demoted"))),
     )
     leaderless = frozenset(key for key, row in rows.items() if row.get("offline"))
-    return ClusterLayout(document.get("clusterId"), layout, leaderless, _log_dirs(alive, rows))
+    return ClusterLayout(document.get("clusterId"), layout, leaderless)
 
 
 def capacity_warnings(document: Mapping[str, Any]) -> Iterator[str]:
@@ -171,33 +179,53 @@ def _known(row: Row, field: str, default: int) -> int:
 
 
 def _log_dirs(
-    brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row]
+    brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row], used: Mapping[int, int]
 ) -> dict[int, tuple[LogDirectory, ...] | None]:
     """A replica for which the snapshot names no directory is in the only one of its broker, or in none."""
-    paths = {broker: _paths(row) for broker, row in brokers.items()}
-    only_paths = {broker: own_paths[0] for broker, own_paths in paths.items() if len(own_paths) == 1}
-    stored = defaultdict[tuple[int, str], list[StoredReplica]](list)
-    for key, row in sorted(partitions.items()) if any(paths.values()) else ():
+    listed = {
+        broker: [*filter(is_disk, map(_directory, row.get("directories", ())))] for broker, row in brokers.items()
+    }
+    only_paths = {broker: directories[0].path for broker, directories in listed.items() if len(directories) == 1}
+    stored = {broker: defaultdict[str, list[StoredReplica]](list) for broker in brokers}
+    for key, row in sorted(partitions.items()) if any(listed.values()) else ():
         replica = StoredReplica(*key, row.get("bytes") or 0, 0, False)
         named_paths = dict(zip(row["replicas"], row.get("directories", ()), strict=False))
-        for broker in row["replicas"]:
+        for broker in stored.keys() & row["replicas"]:
             if path := named_paths.get(broker) or only_paths.get(broker):
-                stored[broker, path].append(replica)
-    return {
-        broker: tuple(
-            LogDirectory(
-                entry["path"],
-                0 if entry.get("online", True) else ErrorCode.KAFKA_STORAGE_ERROR,
-                tuple(stored[broker, entry["path"]]),
-                _known(entry, "capacityBytes", -1),
-                _known(entry, "freeBytes", -1),
-                entry.get("cordoned", False),
-            )
-            for entry in row.get("directories", ())
-        )
-        or None
-        for broker, row in brokers.items()
-    }
+                stored[broker][path].append(replica)
+    return {broker: _filled(listed[broker], stored[broker], used[broker]) or None for broker in brokers}
+
+
+def _directory(entry: Row) -> LogDirectory:
+    return LogDirectory(
+        path=entry["path"],
+        error_code=0 if entry.get("online", True) else ErrorCode.KAFKA_STORAGE_ERROR,
+        replicas=(),
+        total_bytes=_known(entry, "capacityBytes", -1),
+        usable_bytes=_known(entry, "freeBytes", -1),
+        is_cordoned=entry.get("cordoned", False),
+    )
+
+
+def _filled(
+    directories: Sequence[LogDirectory], stored: Mapping[str, Sequence[StoredReplica]], broker_bytes: int
+) -> tuple[LogDirectory, ...]:
+    """The directories with their replicas.
+
+    Where the free space is not given, it is the capacity less these replicas, and less a share by capacity of the
+    broker's replicas whose directory is unknown.
+    """
+    unplaced_bytes = broker_bytes - sum(replica.size for replicas in stored.values() for replica in replicas)
+    capacity = sum(directory.total_bytes for directory in directories if directory.total_bytes > 0)
+    filled = []
+    for directory in directories:
+        replicas = tuple(stored.get(directory.path, ()))
+        free = directory.usable_bytes
+        if free < 0 < directory.total_bytes:
+            used = sum(replica.size for replica in replicas) + unplaced_bytes * directory.total_bytes // capacity
+            free = max(0, directory.total_bytes - used)
+        filled.append(directory._replace(replicas=replicas, usable_bytes=free))
+    return tuple(filled)
 
 
 def _invalid(name: str, place: str, problem: str) -> Setup:

@@ -1,29 +1,57 @@
 """The planner of `kcli reassign balance`, `drain`, `set-rf` and `place`.
 
-Hard rules come first: racks, cordons, the room on disks, and placements. Then the planner evens out, in this order of
-importance: disks by their capacity, incoming traffic, the traffic of leaders, each topic's replicas and leaders, and
-the counts of all. It is deterministic, and copies no more than these goals need, as far as a local search can tell.
+Hard rules come first: racks, cordons, the room on disks, and placement rules. Then the planner evens out, in this order
+of importance: disks by their capacity, incoming traffic, the traffic of leaders, each topic's replicas and leaders, and
+the counts of all. It is deterministic.
 
-    numbered  the layout as lists             spread    the state of a search, and the price of a move
-    shares    each broker's fair share        search    the rounds of the search; detours: ways out of dead ends
-    goals     the limits of a balance         replicas  the hard rules
-    skew      the measures of a layout        leaders   the order of each partition's replicas
+    numbered  the layout as lists              assignment    the state of a search, and the price of a move
+    shares    each broker's fair share         search        the rounds of the search; swaps: ways out of dead ends
+    goals     the limits of a balance          replicas      the hard rules; room: the space in log directories
+    skew      the measures of a layout         leaders       the order of each partition's replicas
+    noise     which gains are worth copies     fewer_copies  a cheaper way to an equally good result
 """
 
 import math
-from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.reassignments.model import Moves, Placement, ReplicaLayout
-from kcli.reassignments.plan.balancing.leaders import anchored_leaders, leader_spread, spread_takeovers, with_leader
+from kcli.reassignments.model import Moves, Placement, ReplicaLayout, Replicas
+from kcli.reassignments.plan.balancing.assignment import Assignment
+from kcli.reassignments.plan.balancing.fewer_copies import MAX_PARTITIONS, cheaper_replicas
+from kcli.reassignments.plan.balancing.leaders import (
+    in_order,
+    leader_assignment,
+    leaders_by_rule,
+    leaders_to_pin,
+    spread_takeovers,
+)
+from kcli.reassignments.plan.balancing.noise import is_clear_gain, standing
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
-from kcli.reassignments.plan.balancing.replicas import ReplicaSpread
-from kcli.reassignments.plan.balancing.search import Search, is_improvement, violation
-from kcli.reassignments.plan.balancing.spread import Spread
+from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
+from kcli.reassignments.plan.balancing.search import Search, is_improvement
+from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
+from kcli.reassignments.plan.directories import layout_after, order_moves
 
 # How often replicas are spread further, if their brokers cannot lead equal parts of their topics.
 _MAX_SPREADS_FOR_LEADERS = 4
+# How often a plan is made cheaper, if each time a search from its result finds a clearly better one.
+_MAX_ECONOMY_ROUNDS = 3
+
+
+class _Scope(NamedTuple):
+    """What a balance may change.
+
+    reorderable   the partitions that may get another order of their replicas
+    copyable      those that may also get other replicas
+    reuses_space  see `Room`
+    """
+
+    reorderable: frozenset[TopicPartition]
+    copyable: frozenset[TopicPartition]
+    max_bytes: float
+    report: Callable[[str], None]
+    reuses_space: bool = True
 
 
 def balance(
@@ -34,94 +62,191 @@ def balance(
     leaders_only: bool = False,
     report: Callable[[str], None] = lambda _: None,
 ) -> Moves:
-    """The changes that balance a cluster, the most useful ones first.
+    """The changes that balance a cluster, the most useful ones first. They have a safe order.
 
-    Planning again after them changes nothing, unless `max_bytes` has cut the plan short.
+    Planning again after them copies nothing, also if sizes and rates have drifted a little, unless `max_bytes` or full
+    disks have cut the plan short.
 
     topics     only these may change; None: all
     max_bytes  the plan copies no more than this, and so no partition whose size is unknown
     report     gets a few words about the progress, many times during a long search
     """
-    moves = Moves()
-    while True:
-        # A search can end short of its goals where a new one gets further. So the plan grows until a new one is empty.
-        spare_bytes = math.inf if max_bytes is None else max_bytes - copied_bytes(layout, moves)
-        more_moves = _balance_once(_after(layout, moves), topics, spare_bytes, leaders_only, report)
-        if not more_moves:
-            return {key: replicas for key, replicas in moves.items() if replicas != layout.partitions[key]}
-        moves |= more_moves
+    if not layout.open_brokers:
+        return {}
+    reorderable = reorderable_partitions(layout, topics)
+    copyable = frozenset() if leaders_only else copyable_partitions(layout, reorderable)
+    if max_bytes is not None:
+        copyable = copyable.intersection(layout.sizes)
+    scope = _Scope(reorderable, copyable, math.inf if max_bytes is None else max_bytes, report)
+    moves = _search(layout, scope)
+    if not copied_bytes(layout, moves):
+        return moves
+    if len(layout.partitions) <= MAX_PARTITIONS and _is_worth(layout, moves, copied=0):
+        moves = _economical_plan(layout, moves, scope)
+    if _is_worth(layout, moves, copied=copied_bytes(layout, moves)):
+        return moves
+    return _search(layout, scope._replace(copyable=copyable.intersection(layout.sizes), max_bytes=0))
 
 
-def _after(layout: ReplicaLayout, moves: Moves) -> ReplicaLayout:
-    """The layout as the cluster would report it after moves, with the space that is then free."""
-    growth = Counter[int]()
-    for key, replicas in moves.items():
-        growth.update(dict.fromkeys(replicas, layout.sizes.get(key, 0)))
-        growth.subtract(dict.fromkeys(layout.partitions[key], layout.sizes.get(key, 0)))
-    disks = {broker: disk._replace(free=disk.free - growth[broker]) for broker, disk in layout.disks.items()}
-    return layout.after(moves)._replace(disks=disks)
+def reorderable_partitions(layout: ReplicaLayout, topics: Collection[str] | None = None) -> frozenset[TopicPartition]:
+    """The partitions of these topics for whose replicas the controller accepts another order."""
+    controller = controller_of(layout)
+    harmless = layout.brokers.keys() - layout.cordoned
+    return frozenset(
+        key
+        for key, replicas in layout.partitions.items()
+        if (topics is None or key[0] in topics)
+        and (harmless.issuperset(replicas) or not find_obstacle(controller, replicas, replicas))
+    )
+
+
+def copyable_partitions(layout: ReplicaLayout, reorderable: Collection[TopicPartition]) -> frozenset[TopicPartition]:
+    """A partition with a dead replica stays where it is: most releases would wait for that replica to end its move."""
+    alive = {*layout.brokers}
+    return frozenset(key for key in reorderable if alive.issuperset(layout.partitions[key]))
 
 
 def copied_bytes(layout: ReplicaLayout, moves: Moves) -> int:
     return sum(layout.sizes.get(key, 0) * len({*after} - {*layout.partitions[key]}) for key, after in moves.items())
 
 
-def _balance_once(
-    layout: ReplicaLayout,
-    topics: Collection[str] | None,
-    max_bytes: float,
-    leaders_only: bool,
-    report: Callable[[str], None],
-) -> Moves:
-    numbered = NumberedLayout(layout, layout.brokers.keys() - layout.cordoned)
-    if not numbered.open:
-        return {}
-    movable = [partition for partition, (topic, _) in enumerate(numbered.keys) if topics is None or topic in topics]
+def _search(layout: ReplicaLayout, scope: _Scope, first_moves: Moves | None = None) -> Moves:
+    """A search can end short of its goals where a new one gets further. So the plan grows until a new one is empty."""
+    moves = first_moves or Moves()
+    planned_layout = layout_after(layout, order_moves(layout, moves)) if moves else layout
+    while more_moves := _search_once(planned_layout, _remaining_scope(layout, moves, scope)):
+        all_moves = _changes(layout, moves | more_moves)
+        order = order_moves(layout, all_moves)
+        if not order.blocked:
+            moves = all_moves
+            planned_layout = layout_after(layout, order)
+        elif scope.reuses_space:
+            scope = scope._replace(reuses_space=False)
+        else:
+            scope = scope._replace(copyable=scope.copyable - (order.blocked.keys() & more_moves or more_moves.keys()))
+    return moves
 
-    def balance_leaders(replicas: Sequence[Sequence[int]]) -> Spread:
-        spread = leader_spread(numbered, replicas)
-        Search(spread, movable, lambda: report(f"{len(spread.log):,} changes of leaders tried")).balance()
-        return spread
 
-    if leaders_only:
-        return _moves(numbered, numbered.replicas, balance_leaders(numbered.replicas), [], movable)
-    replicas = ReplicaSpread(numbered, max_bytes=max_bytes)
-    copyable = [partition for partition in movable if max_bytes == math.inf or numbered.keys[partition] in layout.sizes]
-    replicas.repair_racks(copyable)
+def _changes(layout: ReplicaLayout, targets: Mapping[TopicPartition, Replicas]) -> Moves:
+    return {key: replicas for key, replicas in targets.items() if replicas != layout.partitions[key]}
+
+
+def _remaining_scope(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> _Scope:
+    """Where room is short, each search uses only what the earlier ones have freed. So their copies must be final."""
+    scope = scope._replace(max_bytes=scope.max_bytes - copied_bytes(layout, moves))
+    if scope.reuses_space:
+        return scope
+    copied = {key for key, replicas in moves.items() if {*replicas} != {*layout.partitions[key]}}
+    return scope._replace(copyable=scope.copyable - copied)
+
+
+def _search_once(layout: ReplicaLayout, scope: _Scope) -> Moves:
+    numbered = NumberedLayout(layout, layout.open_brokers)
+    reorderable = numbered.partitions(scope.reorderable)
+    copyable = numbered.partitions(scope.copyable)
+
+    def balance_leaders(replicas: Sequence[Sequence[int]]) -> Assignment:
+        return _balanced_leaders(numbered, replicas, reorderable, scope.report)
+
+    if not copyable:
+        return _moves(numbered, numbered.replicas, balance_leaders(numbered.replicas), [], reorderable)
+    replicas = ReplicaAssignment(numbered, max_bytes=scope.max_bytes, reuses_space=scope.reuses_space)
+    replicas.repair(copyable)
 
     def report_replicas() -> None:
-        report(f"{len(replicas.log):,} moves of replicas tried")
+        scope.report(f"{len(replicas.log):,} moves of replicas tried")
 
-    if numbered.has_mixed_disks and violation(replicas):
-        anchors = anchored_leaders(numbered, balance_leaders(replicas.holders))
-        Search(replicas, copyable, report_replicas, anchors=anchors).balance()
-    search = Search(replicas, copyable, report_replicas)
+    pinned = leaders_by_rule(numbered, replicas.assigned)
+    if numbered.has_mixed_disks and replicas.violation():
+        more_pinned = leaders_to_pin(numbered, balance_leaders(replicas.assigned)) | pinned
+        Search(replicas, copyable, report_replicas, pinned=more_pinned).balance()
+    search = Search(replicas, copyable, report_replicas, pinned=pinned)
     search.balance()
     leaders = _make_room_for_leaders(search, balance_leaders)
-    return _moves(numbered, replicas.holders, leaders, [move.partition for move in replicas.log], movable)
+    return _moves(numbered, replicas.assigned, leaders, [move.partition for move in replicas.log], reorderable)
 
 
-def _make_room_for_leaders(search: Search, balance_leaders: Callable[[Sequence[Sequence[int]]], Spread]) -> Spread:
+def _balanced_leaders(
+    layout: NumberedLayout, replicas: Sequence[Sequence[int]], movable: Sequence[int], report: Callable[[str], None]
+) -> Assignment:
+    leaders = leader_assignment(layout, replicas, movable)
+    Search(leaders, movable, lambda: report(f"{len(leaders.log):,} changes of leaders tried")).balance()
+    return leaders
+
+
+def _make_room_for_leaders(
+    search: Search, balance_leaders: Callable[[Sequence[Sequence[int]]], Assignment]
+) -> Assignment:
     """Balance the leaders. A broker can lead only what it holds, so this may spread some topics' replicas further."""
-    replicas = search.spread
-    leaders, log_length = balance_leaders(replicas.holders), len(replicas.log)
-    for _ in range(0 if violation(replicas) else _MAX_SPREADS_FOR_LEADERS):
+    replicas = search.assignment
+    leaders = balance_leaders(replicas.assigned)
+    log_length = len(replicas.log)
+    for _ in range(0 if replicas.violation() else _MAX_SPREADS_FOR_LEADERS):
         if not leaders.measures().has_uneven_topics(leaders.limits):
             break
         search.improve(topic for topic, counts in enumerate(leaders.topic_counts) if counts.unevenness())
-        better_leaders = balance_leaders(replicas.holders)
-        if violation(replicas) or not is_improvement(violation(leaders), violation(better_leaders)):
+        better_leaders = balance_leaders(replicas.assigned)
+        if replicas.violation() or not is_improvement(leaders.violation(), better_leaders.violation()):
             break
-        leaders, log_length = better_leaders, len(replicas.log)
-    replicas.take_back(log_length)
+        leaders = better_leaders
+        log_length = len(replicas.log)
+    replicas.undo_to(log_length)
     return leaders
+
+
+def _economical_plan(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Moves:
+    """The plan with fewer copies. If a search from its result gets clearly further, that belongs in this plan."""
+    for _ in range(_MAX_ECONOMY_ROUNDS):
+        cheaper_moves = _with_fewer_copies(layout, moves, scope)
+        if cheaper_moves == moves:
+            break
+        moves = _search(layout, scope, cheaper_moves)
+        result = layout.after(cheaper_moves)
+        if not _is_worth(result, _changes(result, layout.after(moves).partitions), copied=0):
+            return cheaper_moves
+    return moves
+
+
+def _with_fewer_copies(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Moves:
+    """A plan that is as good as `moves` and copies less, if one is found that has a safe order."""
+    numbered = NumberedLayout(layout, layout.open_brokers)
+    replicas = ReplicaAssignment(numbered)
+    replicas.move_to(moves)
+    cheaper = cheaper_replicas(
+        replicas, numbered.partitions(scope.copyable), leaders_by_rule(numbered, replicas.assigned)
+    )
+    if cheaper is None:
+        return moves
+    assigned = [_in_former_order(*brokers) for brokers in zip(numbered.replicas, cheaper, strict=True)]
+    leaders = leader_assignment(numbered, assigned, numbered.partitions(scope.reorderable))
+    cheaper_moves = _moves(numbered, assigned, leaders, [], [])
+    new_leaders = _search(layout.after(cheaper_moves), scope._replace(copyable=frozenset()))
+    cheaper_moves = _changes(layout, cheaper_moves | new_leaders)
+    if copied_bytes(layout, cheaper_moves) >= copied_bytes(layout, moves) or order_moves(layout, cheaper_moves).blocked:
+        return moves
+    return cheaper_moves
+
+
+def _is_worth(layout: ReplicaLayout, moves: Moves, *, copied: int) -> bool:
+    """Whether moves are worth copying so many bytes. Those that repair a hard rule always are."""
+    numbered = NumberedLayout(layout, layout.open_brokers)
+    replicas = ReplicaAssignment(numbered)
+    changed = numbered.partitions(moves)
+
+    def faults() -> int:
+        return sum(len(replicas.faulty_replicas(partition)) for partition in changed)
+
+    before = standing(replicas)
+    faults_before = faults()
+    replicas.move_to(moves)
+    return is_clear_gain(before, replicas, copied) or faults() < faults_before
 
 
 def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
     """The changes that give partitions their placements with the fewest copies, the largest partitions first.
 
     Every replica that may stay does. The new ones go where they balance the cluster best. A placement must allow enough
-    brokers that hold its partition already, or are neither down nor cordoned.
+    brokers that hold its partition already, or are open.
     """
     if not placements:
         return {}
@@ -129,13 +254,13 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
     unplaced = (replicas for key, replicas in layout.partitions.items() if key not in placements)
     # A broker that has to give up all its replicas has no share in the balance.
     staying = frozenset[int]().union(*allowed_sets, *unplaced)
-    numbered = NumberedLayout(layout, (layout.brokers.keys() & staying) - layout.cordoned)
+    numbered = NumberedLayout(layout, layout.open_brokers & staying)
     placed = {partition: placements[key] for partition, key in enumerate(numbered.keys) if key in placements}
     numbers = {brokers: frozenset(numbered.numbers(brokers)) for brokers in allowed_sets}
-    replicas = ReplicaSpread(
+    replicas = ReplicaAssignment(
         numbered,
-        {partition: numbers[placement.brokers] for partition, placement in placed.items()},
-        {partition: placement.factor for partition, placement in placed.items()},
+        placements={partition: numbers[placement.brokers] for partition, placement in placed.items()},
+        factors={partition: placement.factor for partition, placement in placed.items()},
     )
     for partition, placement in placed.items():
         key = numbered.keys[partition]
@@ -144,16 +269,11 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
         replicas.grow(partition, placement.factor)
     Search(replicas, [*placed], new_only=True).improve()
 
-    holders = [_in_former_order(*brokers) for brokers in zip(numbered.replicas, replicas.holders, strict=True)]
-    leaders, with_new_leader = leader_spread(numbered, holders), []
-    for partition, placement in placed.items():
-        preferred = [broker for broker in numbered.numbers(placement.leaders) if broker in holders[partition]]
-        if preferred:
-            leaders.move(partition, leaders.holders[partition][0], preferred[0])
-        elif leaders.holders[partition] != leaders.origin[partition]:
-            with_new_leader.append(partition)
+    assigned = [_in_former_order(*brokers) for brokers in zip(numbered.replicas, replicas.assigned, strict=True)]
+    leaders = leader_assignment(numbered, assigned, placed)
+    with_new_leader = [partition for partition in placed if leaders.assigned[partition] != leaders.original[partition]]
     Search(leaders, with_new_leader, new_only=True).improve()
-    return _moves(numbered, holders, leaders, [*placed], [])
+    return _moves(numbered, assigned, leaders, [*placed], [])
 
 
 def _in_former_order(before: Sequence[int], after: list[int]) -> list[int]:
@@ -167,15 +287,19 @@ def _in_former_order(before: Sequence[int], after: list[int]) -> list[int]:
 
 def _moves(
     layout: NumberedLayout,
-    holders: Sequence[Sequence[int]],
-    leaders: Spread,
+    assigned: Sequence[Sequence[int]],
+    leaders: Assignment,
     first_partitions: Sequence[int],
     movable: Collection[int],
 ) -> Moves:
     """The partitions whose replicas or their order have changed, beginning with `first_partitions`."""
-    replicas = [with_leader(*brokers) for brokers in zip(holders, leaders.holders, strict=True)]
-    changed = {partition for partition, brokers in enumerate(replicas) if brokers != layout.replicas[partition]}
-    spread_takeovers(replicas, changed, {*movable}, layout.open)
+    replicas = [[*brokers] for brokers in assigned]
+    changed = set[int]()
+    for partition, (brokers, leader) in enumerate(zip(replicas, leaders.assigned, strict=True)):
+        if brokers != layout.replicas[partition] or brokers[:1] != leader:
+            replicas[partition] = in_order(brokers, leader, layout.demoted)
+            changed.add(partition)
+    spread_takeovers(replicas, changed, {*movable}, leaders.open)
     return {
         layout.keys[partition]: layout.ids(replicas[partition])
         for partition in dict.fromkeys([*first_partitions, *range(len(replicas))])

@@ -1,7 +1,7 @@
 """What a balanced cluster looks like, and how far each broker is from it while a plan is made.
 
 Every goal has a limit, within which a cluster counts as balanced. The search aims at a stricter value, so that the
-next run moves nothing when sizes and rates have drifted a little.
+cluster is still within the limit when sizes and rates have drifted a little.
 
 Every goal also has a price, which converts its violation into the unit in which the search counts copies: the data of
 one average broker. Violations are squared, so that the worst broker is relieved first.
@@ -11,8 +11,11 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-# The search stops this far below the limit of a load, and a load costs nothing until it is this close to the limit.
+from kcli.reassignments.model import TOLERANCE
+
+# The search stops this far below the limit of a load. Each further percent would copy about a percent of all bytes.
 _AIM_MARGIN = 0.01
+# A load costs nothing until it is this close to the limit. It lies below the aim, so that the aim is worth reaching.
 _FREE_MARGIN = 0.025
 # The search stops at this part of the limit of the spread of counts.
 _AIM_SHARE = 0.9
@@ -21,7 +24,7 @@ _ANY_COUNT = 2**29
 
 
 class Measures(NamedTuple):
-    """How unevenly replicas, or leaders, are spread. The same type holds the limits of these measures.
+    """How unevenly replicas, or leaders, are spread. The same type holds the limits and the weights of these measures.
 
     disk          the bytes on the fullest broker, over its fair share
     traffic       the bytes per second that the busiest broker takes in, over its fair share
@@ -39,9 +42,21 @@ class Measures(NamedTuple):
     def aims(self) -> "Measures":
         """Where the search stops, if these are the limits."""
         return self._replace(
-            disk=self.disk - _AIM_MARGIN,
-            traffic=self.traffic - _AIM_MARGIN,
+            disk=_below(self.disk, _AIM_MARGIN),
+            traffic=_below(self.traffic, _AIM_MARGIN),
             count_spread=self.count_spread * _AIM_SHARE,
+        )
+
+    def for_tolerance(self, tolerance: float) -> "Measures":
+        """These limits for another tolerance than the default. Counts are whole, so their limits only grow."""
+        shift = tolerance - TOLERANCE
+        factor = max(1.0, tolerance / TOLERANCE)
+        return Measures(
+            disk=self.disk + shift,
+            traffic=self.traffic + shift,
+            count_spread=self.count_spread * factor,
+            worst_topic=self.worst_topic * factor,
+            mean_topic=self.mean_topic * factor,
         )
 
     def above(self, limits: "Measures") -> list[str]:
@@ -52,11 +67,22 @@ class Measures(NamedTuple):
         return self.worst_topic > limits.worst_topic or self.mean_topic > limits.mean_topic
 
 
-REPLICA_LIMITS = Measures(1.05, 1.05, 0.05, 6, 0.30)
-LEADER_LIMITS = Measures(1.05, 1.05, 0.10, 2, 0.05)
+def _below(limit: float, margin: float) -> float:
+    """A ratio below a limit. The margin shrinks with a tolerance below the default, so the ratio stays above 1."""
+    return limit - margin * min(1.0, (limit - 1) / TOLERANCE)
+
+
+# The limits at the default tolerance. Those of counts are about what even loads leave in clusters with very unequal
+# partitions: stricter ones cost copies and gain no capacity. Leaders move for free, so their topics can be more even.
+REPLICA_LIMITS = Measures(disk=1.05, traffic=1.05, count_spread=0.05, worst_topic=6, mean_topic=0.30)
+LEADER_LIMITS = Measures(disk=1.05, traffic=1.05, count_spread=0.10, worst_topic=2, mean_topic=0.05)
 # Where disks differ, the large ones have to hold more of the large topics, and so they take in more.
-MIXED_DISKS_REPLICA_LIMITS = Measures(1.06, 1.09, 0.05, math.inf, math.inf)
-MIXED_DISKS_LEADER_LIMITS = Measures(1.05, 1.05, 0.10, 5, 0.20)
+MIXED_DISKS_REPLICA_LIMITS = REPLICA_LIMITS._replace(disk=1.06, traffic=1.09, worst_topic=math.inf, mean_topic=math.inf)
+MIXED_DISKS_LEADER_LIMITS = LEADER_LIMITS._replace(worst_topic=5, mean_topic=0.20)
+
+# What one unit above each limit weighs when goals conflict. A full disk stops a broker, too much traffic slows it down,
+# and uneven counts only matter when loads change. So 1% of a disk weighs as much as 2% of traffic, or 32% in counts.
+VIOLATION_WEIGHTS = Measures(disk=8, traffic=4, count_spread=0.25, worst_topic=0.01, mean_topic=0.5)
 
 
 class Load:
@@ -65,23 +91,25 @@ class Load:
     shares      the fair share of each broker; 0 for a broker that is left out of the balance
     negligible  an excess over the share that is always within the limit, however small the share is
 
-    `excess` is how far each broker is above the load that costs nothing. Its square costs `weights`.
+    `excess` is how far each broker is above the load that costs nothing. Its square costs `prices`. `scales` are the
+    amounts that ratios refer to: the shares, unless these are so small that the tolerance would be negligible.
     """
 
-    def __init__(self, shares: Sequence[float], limit: float, negligible: float, price: float) -> None:
-        self.shares, self.limit = shares, limit
-        self._free = limit - _FREE_MARGIN
-        self._scales = [share and max(share, negligible / (limit - 1)) for share in shares]
-        mean = sum(self._scales) / max(1, sum(map(bool, shares)))
-        self.excess = [-share - (self._free - 1) * scale for share, scale in zip(shares, self._scales, strict=True)]
-        self.weights = [scale and price / (scale * mean) for scale in self._scales]
+    def __init__(self, shares: Sequence[float], *, limit: float, negligible: float, price: float) -> None:
+        self.shares = shares
+        self.limit = limit
+        self.scales = [share and max(share, negligible / (limit - 1)) for share in shares]
+        self._free = _below(limit, _FREE_MARGIN)
+        mean = sum(self.scales) / max(1, sum(map(bool, shares)))
+        self.excess = [-share - (self._free - 1) * scale for share, scale in zip(shares, self.scales, strict=True)]
+        self.prices = [scale and price / (scale * mean) for scale in self.scales]
 
     def raise_price(self, factor: float) -> None:
-        self.weights = [weight * factor for weight in self.weights]
+        self.prices = [price * factor for price in self.prices]
 
     def ratios(self) -> list[float]:
         """The load of each broker over its share; 0 if it has no share."""
-        return [scale and self._free + excess / scale for excess, scale in zip(self.excess, self._scales, strict=True)]
+        return [scale and self._free + excess / scale for excess, scale in zip(self.excess, self.scales, strict=True)]
 
     def peak(self) -> float:
         return max([1.0, *self.ratios()])
@@ -90,34 +118,37 @@ class Load:
         return sum(ratio - self.limit for ratio in self.ratios() if ratio > self.limit)
 
 
-class Band(NamedTuple):
+class FairRange(NamedTuple):
     """The lowest and the highest count that is fair for each broker."""
 
     lows: Sequence[int]
     highs: Sequence[int]
 
 
-def band_around(*shares: Sequence[float], tolerance: float = 0.0) -> Band:
+def range_around(*shares: Sequence[float], tolerance: float = 0.0) -> FairRange:
     """The whole numbers around and between each broker's shares. A broker without a share may have any count."""
-    lows, highs = [], []
+    lows = []
+    highs = []
     for own_shares in zip(*shares, strict=True):
         least, most = min(own_shares), max(own_shares)
         lows.append(min(math.floor(least + _ROUNDING), math.ceil(least * (1 - tolerance))))
         highs.append(max(math.ceil(most - _ROUNDING), math.floor(most * (1 + tolerance))) if most else _ANY_COUNT)
-    return Band(lows, highs)
+    return FairRange(lows, highs)
 
 
 class Counts:
     """The number of replicas or leaders on each broker, of one topic or of all.
 
-    The violation at a broker is the square of its distance from the band. `adding` and `removing` say how one more and
-    one less changes it, and `best_adding` is the lowest of `adding`.
+    The violation at a broker is the square of its distance from the fair range. `adding` and `removing` say how one
+    more and one less changes it, and `best_adding` is the lowest of `adding`.
     """
 
-    __slots__ = ("adding", "band", "best_adding", "counts", "price", "removing")
+    __slots__ = ("adding", "best_adding", "counts", "fair_range", "price", "removing")
 
-    def __init__(self, counts: list[int], band: Band, price: float) -> None:
-        self.counts, self.band, self.price = counts, band, price
+    def __init__(self, counts: list[int], fair_range: FairRange, price: float) -> None:
+        self.counts = counts
+        self.fair_range = fair_range
+        self.price = price
         self.adding = [0] * len(counts)
         self.removing = [0] * len(counts)
         for broker in range(len(counts)):
@@ -130,11 +161,16 @@ class Counts:
         self.best_adding = min(self.adding)
 
     def _update(self, broker: int) -> None:
+        """From a distance d to d + 1 the square grows by 2d + 1; from d to d - 1 it changes by 1 - 2d."""
         count = self.counts[broker]
-        above, below = count - self.band.highs[broker], self.band.lows[broker] - count
+        above = count - self.fair_range.highs[broker]
+        below = self.fair_range.lows[broker] - count
         self.adding[broker] = 2 * above + 1 if above >= 0 else 1 - 2 * below if below > 0 else 0
         self.removing[broker] = 2 * below + 1 if below >= 0 else 1 - 2 * above if above > 0 else 0
 
     def unevenness(self) -> int:
-        """How far the fullest broker is above its band, plus how far the emptiest one is below."""
-        return (1 - min(0, *self.removing)) // 2 + (1 - min(0, self.best_adding)) // 2
+        """How far the fullest broker is above its fair range, plus how far the emptiest one is below."""
+        # The best step towards the range changes the square by 1 - 2d, which gives the distance d.
+        surplus = (1 - min(0, *self.removing)) // 2
+        shortage = (1 - min(0, self.best_adding)) // 2
+        return surplus + shortage

@@ -3,61 +3,98 @@
 import heapq
 import math
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from statistics import fmean
 
+from kcli.reassignments.plan.balancing.assignment import Assignment, Problem
 from kcli.reassignments.plan.balancing.goals import LEADER_LIMITS, MIXED_DISKS_LEADER_LIMITS
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
-from kcli.reassignments.plan.balancing.spread import Spread, Subject
 
 # A broker may take over this much more than an equal part of what a failed one has led, plus one partition.
 _MAX_TAKEOVER = 1.25
-# While disks of different sizes are balanced, a broker may lose so many leaders of each of so many of the topics.
-_LOOSE_LEADERS, _LOOSE_TOPICS = 2, 0.08
+# While disks of different sizes are balanced, a broker may lose so many leaders of each of this part of the topics.
+# More would break the limits of `MIXED_DISKS_LEADER_LIMITS`.
+_UNPINNED_LEADERS = 2
+_UNPINNED_TOPICS = 0.08
 
 
-def leader_spread(layout: NumberedLayout, replicas: Sequence[Sequence[int]]) -> Spread:
-    """A spread of the leaders among `replicas`. A partition keeps its leader at first, if that is still a replica."""
-    origin = [before[:1] for before in layout.replicas]
-    holders = [
-        [*(leader if leader and leader[0] in after else after[:1])]
-        for leader, after in zip(origin, replicas, strict=True)
-    ]
+def leader_assignment(
+    layout: NumberedLayout, replicas: Sequence[Sequence[int]], movable: Iterable[int] = ()
+) -> Assignment:
+    """An assignment of the leaders among `replicas`.
+
+    A partition keeps its leader at first, if that is still a replica. A movable one keeps only a leader that may lead.
+    """
+    original = [before[:1] for before in layout.replicas]
+
+    def first_leader(partition: int, candidates: Sequence[int]) -> list[int]:
+        leader = original[partition]
+        return [*(leader if leader and leader[0] in candidates else candidates[:1])]
+
+    assigned = [first_leader(partition, brokers) for partition, brokers in enumerate(replicas)]
+    candidates = [*replicas]
+    for partition in movable if layout.demoted or layout.rule_leaders else ():
+        candidates[partition] = layout.possible_leaders(partition, replicas[partition])
+        assigned[partition] = first_leader(partition, candidates[partition])
+    open_brokers = layout.open - layout.demoted
 
     def destinations(partition: int, _: int) -> Sequence[int]:
-        brokers = replicas[partition]
-        return brokers if layout.open.issuperset(brokers) else [broker for broker in brokers if broker in layout.open]
+        brokers = candidates[partition]
+        return brokers if open_brokers.issuperset(brokers) else [broker for broker in brokers if broker in open_brokers]
 
     limits = MIXED_DISKS_LEADER_LIMITS if layout.has_mixed_disks else LEADER_LIMITS
-    factors = [len(leader) for leader in holders]
-    return Spread(layout, Subject(origin, holders, factors, [0] * len(holders), None, destinations, limits))
+    problem = Problem(
+        original=original,
+        assigned=assigned,
+        factors=[len(leader) for leader in assigned],
+        open=open_brokers,
+        destinations=destinations,
+        limits=limits.for_tolerance(layout.source.policy.tolerance),
+        topic_brokers=layout.rule_brokers,
+        room=None,
+    )
+    return Assignment(layout, problem)
 
 
-def anchored_leaders(layout: NumberedLayout, leaders: Spread) -> dict[int, int]:
+def leaders_by_rule(layout: NumberedLayout, replicas: Sequence[Sequence[int]]) -> dict[int, int]:
+    """The leaders that placement rules name. They keep their replicas."""
+    if not layout.rule_leaders:
+        return {}
+    return {
+        partition: leader
+        for partition, topic in enumerate(layout.topics)
+        for leader in layout.possible_leaders(partition, replicas[partition])
+        if leader in layout.rule_leaders.get(topic, ())
+    }
+
+
+def leaders_to_pin(layout: NumberedLayout, leaders: Assignment) -> dict[int, int]:
     """The leaders that should keep their replicas while disks of different sizes are balanced.
 
     Large disks fill up with no more traffic than small ones only if they get the topics that keep much and are written
     little. The search would hand them such topics whole, and the other brokers could then lead no part of them.
-    So leaders are loose only in the few topics that help most.
+    So only the few topics that help most have leaders that are not pinned.
     """
     all_bytes, all_rates = max(1, sum(layout.sizes)), max(1, sum(layout.rates))
     contrasts = defaultdict[int, list[float]](list)
     for topic, size, rate in zip(layout.topics, layout.sizes, layout.rates, strict=True):
         contrasts[topic].append(abs(size / all_bytes - rate / all_rates))
-    loose_count = math.ceil(_LOOSE_TOPICS * len(contrasts))
-    loose_topics = {*heapq.nlargest(loose_count, contrasts, key=lambda topic: fmean(contrasts[topic]))}
-    anchors, led = {}, Counter[tuple[int, int]]()
-    for partition, (topic, holders) in enumerate(zip(layout.topics, leaders.holders, strict=True)):
-        for leader in holders:
+    unpinned_count = math.ceil(_UNPINNED_TOPICS * len(contrasts))
+    unpinned_topics = {*heapq.nlargest(unpinned_count, contrasts, key=lambda topic: fmean(contrasts[topic]))}
+    pinned = {}
+    led = Counter[tuple[int, int]]()
+    for partition, (topic, brokers) in enumerate(zip(layout.topics, leaders.assigned, strict=True)):
+        for leader in brokers:
             led[topic, leader] += 1
-            if topic not in loose_topics or led[topic, leader] > _LOOSE_LEADERS:
-                anchors[partition] = leader
-    return anchors
+            if topic not in unpinned_topics or led[topic, leader] > _UNPINNED_LEADERS:
+                pinned[partition] = leader
+    return pinned
 
 
-def with_leader(replicas: Sequence[int], leader: Sequence[int]) -> list[int]:
-    """The replicas with the leader first. A partition without replicas has no leader."""
-    return [*leader, *(broker for broker in replicas if broker not in leader)]
+def in_order(replicas: Sequence[int], leader: Sequence[int], demoted: Collection[int]) -> list[int]:
+    """The replicas with the leader first, and demoted brokers last. A partition without replicas has no leader."""
+    followers = [broker for broker in replicas if broker not in leader]
+    return [*leader, *(sorted(followers, key=demoted.__contains__) if demoted else followers)]
 
 
 def spread_takeovers(

@@ -1,13 +1,11 @@
 """A layout whose brokers, racks, topics and partitions are numbered from 0, so that the search can use lists."""
 
-import math
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 
+from kcli.client.model import TopicPartition
 from kcli.reassignments.model import ReplicaLayout, Replicas
 
-# No plan fills more of the space that a broker's logs can have.
-MAX_DISK_USE = 0.95
-# Disks whose capacities differ by less than this factor count as equal for the limits of a balance.
+# Disks whose capacities differ by less than this factor count as equal: disks of one model differ by a few percent.
 _MIXED_DISKS = 1.1
 
 
@@ -16,53 +14,63 @@ class NumberedLayout:
 
     The heaviest partition has the number 0, so names decide nothing but ties.
 
-    capacities  of each broker; 0 if it is not open, and 1 for the open ones unless all of them report their disks
-    room        the bytes that each broker may get beyond what it has
-    replicas    of each partition, the preferred leader first
+    capacities    of each broker; 0 if it is not open, and 1 for the open ones unless all of them report their disks
+    replicas      of each partition, the preferred leader first
+    rule_brokers  for each topic with a placement rule, the brokers that may hold it
+    rule_leaders  for each topic whose rule names leaders, these in the order of preference
     """
 
     def __init__(self, layout: ReplicaLayout, open_brokers: Collection[int]) -> None:
+        self.source = layout
         self.broker_ids = sorted({*layout.brokers}.union(*layout.partitions.values()))
         self._broker_numbers = {broker_id: number for number, broker_id in enumerate(self.broker_ids)}
         self.open = frozenset(self.numbers(open_brokers))
-        self.racks = _numbered(_rack(layout, broker_id) for broker_id in self.broker_ids)
+        self.demoted = frozenset(self.numbers(layout.policy.demoted))
+        self.excluded = frozenset(self.numbers(layout.policy.excluded))
+        self.racks = _numbered(map(layout.rack, self.broker_ids))
 
         sizes, rates = layout.sizes, layout.rates
         self.keys = sorted(layout.partitions, key=lambda key: (-sizes.get(key, 0), -rates.get(key, 0), key))
         self.sizes = [sizes.get(key, 0) for key in self.keys]
         self.rates = [rates.get(key, 0) for key in self.keys]
         self.topics = _numbered(topic for topic, _ in self.keys)
-        self.replicas = [self.numbers(layout.partitions[key]) for key in self.keys]
+        self.topic_names = [*dict.fromkeys(topic for topic, _ in self.keys)]
+        self.replicas = [[self._broker_numbers[broker] for broker in layout.partitions[key]] for key in self.keys]
+
+        rules = layout.policy.rules
+        ruled_topics = {topic: rules[name] for topic, name in enumerate(self.topic_names) if name in rules}
+        self.rule_brokers = {topic: frozenset(self.numbers(rule.brokers)) for topic, rule in ruled_topics.items()}
+        self.rule_leaders = {topic: self.numbers(rule.leaders) for topic, rule in ruled_topics.items() if rule.leaders}
 
         disks = {self._broker_numbers[broker]: disk for broker, disk in layout.disks.items() if broker in open_brokers}
         self.capacities = [int(broker in self.open) for broker in range(len(self.broker_ids))]
         if disks.keys() == self.open and all(disk.capacity > 0 for disk in disks.values()):
             self.capacities = [disks[broker].capacity if broker in disks else 0 for broker in range(len(self.racks))]
-        used = [0] * len(self.broker_ids)
-        for replicas, size in zip(self.replicas, self.sizes, strict=True):
-            for broker in replicas:
-                used[broker] += size
-        self.room = [
-            MAX_DISK_USE * (own_bytes + disks[broker].free) - own_bytes if broker in disks else math.inf
-            for broker, own_bytes in enumerate(used)
-        ]
 
     @property
     def has_mixed_disks(self) -> bool:
         capacities = [self.capacities[broker] for broker in self.open]
         return bool(capacities) and max(capacities) > _MIXED_DISKS * min(capacities)
 
+    def possible_leaders(self, partition: int, replicas: Sequence[int]) -> Sequence[int]:
+        """The replicas that may lead: not demoted ones, unless all are, and of those that a rule names the first."""
+        if self.demoted:
+            replicas = [broker for broker in replicas if broker not in self.demoted] or replicas
+        for broker in self.rule_leaders.get(self.topics[partition], ()):
+            if broker in replicas:
+                return [broker]
+        return replicas
+
+    def partitions(self, keys: Collection[TopicPartition]) -> list[int]:
+        """The numbers of these partitions, the heaviest first."""
+        return [partition for partition, key in enumerate(self.keys) if key in keys]
+
     def numbers(self, broker_ids: Iterable[int]) -> list[int]:
-        return [self._broker_numbers[broker_id] for broker_id in broker_ids]
+        """The numbers of those of the brokers that are alive or have replicas."""
+        return [self._broker_numbers[broker_id] for broker_id in broker_ids if broker_id in self._broker_numbers]
 
     def ids(self, brokers: Iterable[int]) -> Replicas:
         return tuple([self.broker_ids[broker] for broker in brokers])
-
-
-def _rack(layout: ReplicaLayout, broker_id: int) -> str | int:
-    """A broker without a rack, or one that is down, counts as a rack of its own."""
-    broker = layout.brokers.get(broker_id)
-    return (broker and broker.rack) or broker_id
 
 
 def _numbered(values: Iterable[object]) -> list[int]:

@@ -1,61 +1,84 @@
-"""The spread of replicas, and its hard rules: racks, the brokers that may hold a partition, and its factor."""
+"""The assignment of replicas, and its hard rules: racks, the brokers that may hold a partition, and its factor."""
 
 import math
-from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import product
 
-from kcli.errors import Failure
+from kcli.errors import Failure, few_of
+from kcli.reassignments.model import Moves
+from kcli.reassignments.plan.balancing.assignment import Assignment, Problem
 from kcli.reassignments.plan.balancing.goals import MIXED_DISKS_REPLICA_LIMITS, REPLICA_LIMITS
-from kcli.reassignments.plan.balancing.numbered import MAX_DISK_USE, NumberedLayout
-from kcli.reassignments.plan.balancing.spread import Spread, Subject
+from kcli.reassignments.plan.balancing.numbered import NumberedLayout
+from kcli.reassignments.plan.balancing.room import Room
 from kcli.text.units import format_size
 
 
-class ReplicaSpread(Spread):
-    """Replicas on brokers that may not hold them are removed at once; `shrink` and `grow` then restore the factor.
+class ReplicaAssignment(Assignment):
+    """No move makes the racks of a partition less even, or takes it to a broker that its rule does not allow.
 
-    allowed  the brokers that may hold a partition, where these are not all
-    factors  the number of replicas that a partition shall have, where it may change
+    placements  for the partitions that are being placed, the brokers that may hold them. Replicas on other brokers are
+                removed at once; `shrink` and `grow` then restore the factor
+    factors     the number of replicas that a partition shall have, where it may change
     """
 
     def __init__(
         self,
         layout: NumberedLayout,
-        allowed: Mapping[int, frozenset[int]] = {},
+        *,
+        placements: Mapping[int, frozenset[int]] = {},
         factors: Mapping[int, int] = {},
         max_bytes: float = math.inf,
+        reuses_space: bool = True,
     ) -> None:
-        self._layout, self._allowed = layout, allowed
+        self._layout = layout
+        self._allowed = {
+            partition: layout.rule_brokers[topic]
+            for partition, topic in enumerate(layout.topics)
+            if topic in layout.rule_brokers
+        } | dict(placements)
         self._rack_bits = [1 << rack for rack in layout.racks]
         self._known_destinations = dict[tuple[int, frozenset[int]], list[int]]()
-        holders = [
-            [broker for broker in replicas if broker in allowed[partition]] if partition in allowed else [*replicas]
-            for partition, replicas in enumerate(layout.replicas)
-        ]
-        free_topics = {topic for partition, topic in enumerate(layout.topics) if partition not in allowed}
-        topic_brokers = dict[int, frozenset[int]]()
-        for partition, brokers in allowed.items():
-            if (topic := layout.topics[partition]) not in free_topics:
-                topic_brokers[topic] = topic_brokers.get(topic, brokers) | brokers
-        subject = Subject(
-            layout.replicas,
-            holders,
-            [factors.get(partition, len(replicas)) for partition, replicas in enumerate(layout.replicas)],
-            layout.sizes,
-            layout.racks,
-            self._destinations,
-            MIXED_DISKS_REPLICA_LIMITS if layout.has_mixed_disks else REPLICA_LIMITS,
-            topic_brokers,
+        room = Room(layout, reuses_space=reuses_space)
+        assigned = [[*replicas] for replicas in layout.replicas]
+        for partition, allowed in placements.items():
+            for broker in {*assigned[partition]} - allowed:
+                assigned[partition].remove(broker)
+                room.change(partition, broker, -layout.sizes[partition])
+        limits = MIXED_DISKS_REPLICA_LIMITS if layout.has_mixed_disks else REPLICA_LIMITS
+        problem = Problem(
+            original=layout.replicas,
+            assigned=assigned,
+            factors=[factors.get(partition, len(replicas)) for partition, replicas in enumerate(layout.replicas)],
+            open=layout.open,
+            destinations=self._destinations,
+            limits=limits.for_tolerance(layout.source.policy.tolerance),
+            topic_brokers=self._topic_brokers(),
+            room=room,
         )
-        super().__init__(layout, subject, max_bytes)
+        super().__init__(layout, problem, max_bytes)
+
+    def _topic_brokers(self) -> dict[int, frozenset[int]]:
+        """For the topics of which every partition is restricted to some brokers, all these brokers."""
+        topics = self._layout.topics
+        free_topics = {topic for partition, topic in enumerate(topics) if partition not in self._allowed}
+        topic_brokers = dict[int, frozenset[int]]()
+        for partition, brokers in self._allowed.items():
+            if (topic := topics[partition]) not in free_topics:
+                topic_brokers[topic] = topic_brokers.get(topic, brokers) | brokers
+        return topic_brokers
 
     def _destinations(self, partition: int, source: int) -> Sequence[int]:
-        """No move takes a rack away from a partition: a replica that is alone in its rack may not join another one."""
+        """A replica may go to any rack that has no more of the other replicas than its own."""
+        rack_bits = self._rack_bits
         other_racks = 0
-        for broker in self.holders[partition]:
+        for broker in self.assigned[partition]:
             if broker != source:
-                other_racks |= self._rack_bits[broker]
-        return self._brokers_outside(0 if other_racks & self._rack_bits[source] else other_racks, partition)
+                other_racks |= rack_bits[broker]
+        if other_racks & rack_bits[source]:
+            others = [rack_bits[broker] for broker in self.assigned[partition] if broker != source]
+            other_racks = sum({rack for rack in others if others.count(rack) > others.count(rack_bits[source])})
+        brokers = self._brokers_outside(other_racks, partition)
+        return self._keeping_a_leader(partition, brokers, source) if self._layout.demoted else brokers
 
     def _brokers_outside(self, racks: int, partition: int) -> list[int]:
         """The brokers that may get a partition, without those of some racks, which are given as a set of bits."""
@@ -65,60 +88,109 @@ class ReplicaSpread(Spread):
             self._known_destinations[racks, allowed] = brokers
         return brokers
 
-    def _brokers_in_new_racks(self, partition: int) -> list[int]:
-        return self._brokers_outside(sum({self._rack_bits[broker] for broker in self.holders[partition]}), partition)
+    def _keeping_a_leader(self, partition: int, brokers: list[int], source: int | None = None) -> list[int]:
+        """The brokers without the demoted ones, if these would have to lead the partition."""
+        demoted = self._layout.demoted
+        if demoted.issuperset(broker for broker in self.assigned[partition] if broker != source):
+            return [broker for broker in brokers if broker not in demoted]
+        return brokers
 
-    def _sharing_a_rack(self, partition: int) -> list[int]:
-        holders, racks = self.holders[partition], self._layout.racks
-        counts = Counter(racks[broker] for broker in holders)
-        return [broker for broker in holders if counts[racks[broker]] > 1]
+    def _brokers_in_emptiest_racks(self, partition: int, source: int | None = None) -> list[int]:
+        """The brokers that may get a partition in the racks with its fewest replicas, not counting `source`."""
+        assigned = self.assigned[partition]
+        racks = [self._rack_bits[broker] for broker in assigned if broker != source]
+        for count in range(len(racks) + 1):
+            fuller_racks = sum({rack for rack in racks if racks.count(rack) > count})
+            if brokers := [
+                broker for broker in self._brokers_outside(fuller_racks, partition) if broker not in assigned
+            ]:
+                return self._keeping_a_leader(partition, brokers, source) or brokers
+        return []
 
-    def in_too_few_racks(self, partitions: Sequence[int]) -> list[int]:
-        """Those of the partitions that have two replicas in one rack, and none in another."""
-        racks, holders = self._layout.racks, self.holders
-        return [
-            partition
-            for partition in partitions
-            if len({racks[broker] for broker in holders[partition]}) < len(holders[partition])
-            and self._brokers_in_new_racks(partition)
-        ]
+    def _replicas_in_rack(self, partition: int, broker: int) -> int:
+        racks = self._layout.racks
+        return sum(racks[other] == racks[broker] for other in self.assigned[partition])
 
-    def repair_racks(self, partitions: Sequence[int]) -> None:
-        """Move replicas that share a rack to racks without one, as far as disks and the limit of bytes allow."""
-        faulty = self.in_too_few_racks(partitions)
+    def _in_fullest_racks(self, partition: int, brokers: Sequence[int]) -> list[int]:
+        counts = [self._replicas_in_rack(partition, broker) for broker in brokers]
+        return [broker for broker, count in zip(brokers, counts, strict=True) if count == max(counts)]
+
+    def crowded_replicas(self, partition: int) -> list[int]:
+        """The replicas in the fullest racks, if one of them could go to a rack that has at least two less."""
+        assigned, racks = self.assigned[partition], self._layout.racks
+        if len({racks[broker] for broker in assigned}) == len(assigned):
+            return []
+        fullest = self._in_fullest_racks(partition, assigned)
+        emptiest = self._brokers_in_emptiest_racks(partition)
+        if (
+            emptiest
+            and self._replicas_in_rack(partition, fullest[0]) > self._replicas_in_rack(partition, emptiest[0]) + 1
+        ):
+            return fullest
+        return []
+
+    def misplaced_replicas(self, partition: int) -> list[int]:
+        """The replicas on brokers that the partition's rule does not allow."""
+        allowed = self._allowed.get(partition)
+        return [] if allowed is None else [broker for broker in self.assigned[partition] if broker not in allowed]
+
+    def faulty_replicas(self, partition: int) -> list[int]:
+        """The replicas of which one has to move for a hard rule. Those on excluded brokers stay."""
+        brokers = self.misplaced_replicas(partition) or self.crowded_replicas(partition)
+        return brokers and [broker for broker in brokers if broker not in self._layout.excluded]
+
+    def repair(self, partitions: Iterable[int]) -> None:
+        """Move the replicas that break a hard rule, as far as disks and the limit of bytes allow."""
+        faulty = [partition for partition in partitions if self.faulty_replicas(partition)]
         # The largest partitions are placed while there is the most choice. But a limit repairs more of the smallest.
         if sum(self.sizes[partition] for partition in faulty) > self.spare_bytes:
             faulty.reverse()
         for partition in faulty:
-            while (sources := self._sharing_a_rack(partition)) and self.sizes[partition] <= self.spare_bytes:
-                _, destination = self.cheapest(partition, self._brokers_in_new_racks(partition))
+            while (sources := self.faulty_replicas(partition)) and self.sizes[partition] <= self.spare_bytes:
+                source = self._least_needed(partition, sources)
+                _, destination = self.cheapest(partition, self._brokers_in_emptiest_racks(partition, source))
                 if destination is None:
                     break
-                self.move(partition, self._least_needed(partition, sources), destination)
+                self.move(partition, source, destination)
+
+    def move_to(self, moves: Moves) -> None:
+        """Make the moves of a plan. Where it can, a replica is replaced by one in its own rack."""
+        layout, racks = self._layout, self._layout.racks
+        for partition in layout.partitions(moves):
+            assigned = self.assigned[partition]
+            target = {*layout.numbers(moves[layout.keys[partition]])}
+            pairs = product({*assigned} - target, target - {*assigned})
+            for source, destination in sorted(pairs, key=lambda pair: (racks[pair[0]] != racks[pair[1]], pair)):
+                if source in assigned and destination not in assigned:
+                    self.move(partition, source, destination)
 
     def shrink(self, partition: int, factor: int, in_sync: Collection[int]) -> None:
-        """Remove the replicas beyond `factor`: first those out of sync, then those sharing a rack, last the leader."""
-        holders = self.holders[partition]
-        while len(holders) > factor:
-            candidates = [broker for broker in holders if broker not in in_sync] or holders
-            candidates = [broker for broker in self._sharing_a_rack(partition) if broker in candidates] or candidates
-            followers = [broker for broker in candidates if broker != self.origin[partition][0]]
+        """Remove the replicas beyond `factor`: first those out of sync, then those in full racks, last the leader."""
+        assigned = self.assigned[partition]
+        while len(assigned) > factor:
+            candidates = [broker for broker in assigned if broker not in in_sync] or assigned
+            candidates = self._in_fullest_racks(partition, candidates)
+            candidates = [broker for broker in candidates if broker in self._layout.demoted] or candidates
+            leader = self._layout.possible_leaders(partition, self.original[partition])[0]
+            followers = [broker for broker in candidates if broker != leader]
             self.remove(partition, self._least_needed(partition, followers or candidates))
 
     def _least_needed(self, partition: int, brokers: Sequence[int]) -> int:
-        return max(brokers, key=lambda broker: (self.relief(partition, broker), self.count.counts[broker], broker))
+        return max(
+            brokers, key=lambda broker: (self.removal_gain(partition, broker), self.count.counts[broker], broker)
+        )
 
     def grow(self, partition: int, factor: int) -> None:
-        """Add replicas up to `factor`, in new racks while there are some. It fails if no disk has room for one."""
-        while len(holders := self.holders[partition]) < factor:
-            destinations = self._brokers_in_new_racks(partition) or self._brokers_outside(0, partition)
+        """Add replicas up to `factor`, each in a rack with the fewest. It fails if no disk there has room for one."""
+        while len(self.assigned[partition]) < factor:
+            destinations = self._brokers_in_emptiest_racks(partition)
             _, destination = self.cheapest(partition, destinations)
             if destination is None:
                 topic, number = self._layout.keys[partition]
-                broker_ids = self._layout.ids(broker for broker in destinations if broker not in holders)
                 raise Failure(
                     f"{topic}-{number} has {format_size(self.sizes[partition])}, and would fill more than "
-                    f"{MAX_DISK_USE:.0%} of the disk of each broker that may get it: {', '.join(map(str, broker_ids))}",
-                    "Add a broker or a disk, or shorten the retention of large topics.",
+                    f"{100 * self._layout.source.policy.max_disk:g}% of every disk of each broker that may get it: "
+                    f"{few_of(self._layout.ids(destinations))}",
+                    "Add a broker or a disk, shorten the retention of large topics, or raise --max-disk.",
                 )
             self.add(partition, destination)

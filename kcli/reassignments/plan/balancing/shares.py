@@ -1,13 +1,42 @@
-"""The fair share of each broker in a load, as far as racks allow it.
+"""The fair share of each broker in a load, as far as racks and placement rules allow it.
 
-A partition's replicas have to be in as many racks as possible. So with three racks and three replicas each rack stores
-everything once, and the brokers of a small rack must carry more than those of a large one. That is no skew.
+A partition's replicas are spread evenly over the racks. So with three racks and three replicas each rack stores
+everything once, and the brokers of a small rack must carry more than those of a large one. That is no skew. Nor is it
+one that brokers which are reserved for a small topic carry little.
 """
 
+import math
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
+from kcli.reassignments.plan.racks import even_counts
+
 _BISECTION_STEPS = 60
+# After so many steps, the shares of overlapping groups of brokers change by less than a thousandth.
+_LEVELLING_STEPS = 40
+# No broker's weight falls below this part of its capacity, which keeps the bisection exact.
+_LEAST_WEIGHT = 1e-6
+
+
+def shares_of_groups(
+    loads: Mapping[frozenset[int], Mapping[int, float]], capacities: Sequence[float], racks: Sequence[int] | None
+) -> list[float]:
+    """Divide loads of which each is restricted to a group of brokers, so that all brokers are as even as possible.
+
+    Each group divides its load by weights. A broker that ends up fuller than the others weighs less in the next step.
+    """
+    weights = [*capacities]
+    for _ in range(_LEVELLING_STEPS if len(loads) > 1 else 1):
+        shares = [0.0] * len(capacities)
+        for group, load_by_factor in loads.items():
+            group_weights = [weight if broker in group else 0 for broker, weight in enumerate(weights)]
+            for broker, share in enumerate(fair_shares(load_by_factor, group_weights, racks)):
+                shares[broker] += share
+        parts = [share and weight / share for weight, share in zip(weights, shares, strict=True)]
+        if not (highest := max(parts, default=0)):
+            break
+        weights = [size * max(part / highest, _LEAST_WEIGHT) for size, part in zip(capacities, parts, strict=True)]
+    return shares
 
 
 def fair_shares(
@@ -36,13 +65,16 @@ def fair_shares(
 
 
 def _rack_bounds(load_by_factor: Mapping[int, float], rack_sizes: Sequence[int]) -> list[tuple[float, float]]:
-    """The least and the most that each rack can hold if every partition is in as many racks as possible."""
-    rack_count = len(rack_sizes)
-    least = sum(load for factor, load in load_by_factor.items() if factor >= rack_count)
-    return [
-        (least, sum(load * min(size, max(1, factor - rack_count + 1)) for factor, load in load_by_factor.items()))
-        for size in rack_sizes
-    ]
+    """The least and the most that each rack can hold if every partition is spread evenly."""
+    bounds = [(0.0, 0.0)] * len(rack_sizes)
+    for factor, load in load_by_factor.items():
+        bounds = [
+            (least + load * fewest_replicas, most + load * most_replicas)
+            for (least, most), (fewest_replicas, most_replicas) in zip(
+                bounds, even_counts(factor, rack_sizes), strict=True
+            )
+        ]
+    return bounds
 
 
 def _fill(total: float, capacities: Sequence[float], bounds: Sequence[tuple[float, float]]) -> list[float]:
@@ -51,6 +83,9 @@ def _fill(total: float, capacities: Sequence[float], bounds: Sequence[tuple[floa
     def loads_at(level: float) -> list[float]:
         return [min(max(level * size, least), most) for size, (least, most) in zip(capacities, bounds, strict=True)]
 
+    even_loads = loads_at(total / (sum(capacities) or 1))
+    if math.isclose(sum(even_loads), total):
+        return even_loads
     low, high = 0.0, total / min(capacities, default=1)
     for _ in range(_BISECTION_STEPS):
         middle = (low + high) / 2

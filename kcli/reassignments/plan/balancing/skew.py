@@ -1,15 +1,15 @@
 """How well a cluster is balanced, by the measures of the planner, and which partitions keep it from being better."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.plan.balancing.assignment import Assignment
 from kcli.reassignments.plan.balancing.goals import Load, Measures
-from kcli.reassignments.plan.balancing.leaders import leader_spread
+from kcli.reassignments.plan.balancing.leaders import leader_assignment
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
-from kcli.reassignments.plan.balancing.replicas import ReplicaSpread
-from kcli.reassignments.plan.balancing.spread import Spread
+from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
 
 
 class Overload(NamedTuple):
@@ -19,7 +19,7 @@ class Overload(NamedTuple):
     share   the broker's fair share of that load
     ratio   what it has, over its share
     limit   the highest ratio of a balanced cluster
-    amount  what the partition weighs. If that alone exceeds the limit, only more partitions in its topic can help
+    amount  what the partition weighs
     """
 
     load: str
@@ -30,69 +30,104 @@ class Overload(NamedTuple):
     partition: TopicPartition
     amount: int
 
+    @property
+    def is_caused_by_partition(self) -> bool:
+        """Whether the partition alone exceeds the limit, so that no plan can help."""
+        return self.amount > self.share * self.limit
+
 
 class UnevenLeaders(NamedTuple):
-    """The topics whose leaders are not spread evenly, if they are beyond the limits, and the busiest partition.
+    """The topics whose leaders are not spread evenly, if they are beyond the limits.
 
-    share  a broker's fair share of the traffic of leaders, in bytes per second like `rate`
+    partition  the busiest one of those brokers that lead too little of these topics; None if they lead nothing
+    share      its leader's fair share of the traffic of leaders, in bytes per second like `rate`
     """
 
     topics: tuple[str, ...]
-    partition: TopicPartition
-    rate: int
-    share: int
+    partition: TopicPartition | None = None
+    rate: int = 0
+    share: int = 0
 
 
 class Skew(NamedTuple):
     """The measures of replicas and of preferred leaders, each with its limits.
 
-    Brokers that are down or cordoned are left out. Unknown sizes and rates count as 0.
+    Brokers that are down, cordoned or excluded are left out. Unknown sizes and rates count as 0.
+
+    in_uneven_racks  the partitions that could be spread more evenly over the racks
+    misplaced        those with a replica on a broker that their placement rule does not allow
     """
 
     replicas: Measures
     replica_limits: Measures
     leaders: Measures
     leader_limits: Measures
-    in_too_few_racks: tuple[TopicPartition, ...]
+    in_uneven_racks: tuple[TopicPartition, ...]
+    misplaced: tuple[TopicPartition, ...]
     overloads: tuple[Overload, ...]
-    uneven_leaders: UnevenLeaders | None = None
-
-    @property
-    def is_balanced(self) -> bool:
-        exceeded = self.replicas.above(self.replica_limits) + self.leaders.above(self.leader_limits)
-        return not exceeded and not self.in_too_few_racks
+    uneven_leaders: UnevenLeaders | None
 
 
 def measure_skew(layout: ReplicaLayout) -> Skew:
     """Measure a layout that has at least one broker."""
-    numbered = NumberedLayout(layout, layout.brokers.keys() - layout.cordoned)
-    replicas, leaders = ReplicaSpread(numbered), leader_spread(numbered, numbered.replicas)
-    overloads = (
-        *_overload("disk", numbered, replicas, replicas.disk, numbered.sizes),
-        *_overload("traffic", numbered, replicas, replicas.traffic, numbered.rates),
-        *_overload("leader traffic", numbered, leaders, leaders.traffic, numbered.rates),
+    numbered = NumberedLayout(layout, layout.open_brokers)
+    replicas = ReplicaAssignment(numbered)
+    leaders = leader_assignment(numbered, numbered.replicas)
+
+    def partitions_with(find_faults: Callable[[int], Sequence[int]]) -> tuple[TopicPartition, ...]:
+        return tuple(sorted(key for partition, key in enumerate(numbered.keys) if find_faults(partition)))
+
+    return Skew(
+        replicas=replicas.measures(),
+        replica_limits=replicas.limits,
+        leaders=leaders.measures(),
+        leader_limits=leaders.limits,
+        in_uneven_racks=partitions_with(replicas.crowded_replicas),
+        misplaced=partitions_with(replicas.misplaced_replicas),
+        overloads=(
+            *_overload("disk", numbered, replicas, replicas.disk, numbered.sizes),
+            *_overload("traffic", numbered, replicas, replicas.traffic, numbered.rates),
+            *_overload("leader traffic", numbered, leaders, leaders.traffic, numbered.rates),
+        ),
+        uneven_leaders=_uneven_leaders(numbered, leaders),
     )
-    faulty = sorted(numbered.keys[partition] for partition in replicas.in_too_few_racks(range(len(numbered.keys))))
-    measures = replicas.measures(), replicas.limits, leaders.measures(), leaders.limits
-    return Skew(*measures, tuple(faulty), overloads, _uneven_leaders(numbered, leaders))
 
 
-def _uneven_leaders(layout: NumberedLayout, leaders: Spread) -> UnevenLeaders | None:
+def in_uneven_racks(layout: ReplicaLayout) -> set[TopicPartition]:
+    """`Skew.in_uneven_racks` without the other measures."""
+    numbered = NumberedLayout(layout, layout.open_brokers)
+    replicas = ReplicaAssignment(numbered)
+    return {key for partition, key in enumerate(numbered.keys) if replicas.crowded_replicas(partition)}
+
+
+def _uneven_leaders(layout: NumberedLayout, leaders: Assignment) -> UnevenLeaders | None:
     if not leaders.measures().has_uneven_topics(leaders.limits):
         return None
-    names = {topic: name for topic, (name, _) in zip(layout.topics, layout.keys, strict=True)}
-    topics = sorted(names[topic] for topic, counts in enumerate(leaders.topic_counts) if counts.unevenness())
-    rate, partition = max(zip(layout.rates, layout.keys, strict=True))
-    return UnevenLeaders(tuple(topics), partition, rate, round(max(leaders.traffic.shares)))
+    uneven = {
+        layout.topic_names[topic]: counts for topic, counts in enumerate(leaders.topic_counts) if counts.unevenness()
+    }
+    lacking = {broker for counts in uneven.values() for broker in leaders.open if counts.adding[broker] < 0}
+    led = [partition for partition, leader in enumerate(leaders.assigned) if not lacking.isdisjoint(leader)]
+    if not led:
+        return UnevenLeaders(tuple(sorted(uneven)))
+    busiest = max(led, key=layout.rates.__getitem__)
+    share = round(leaders.traffic.shares[leaders.assigned[busiest][0]])
+    return UnevenLeaders(tuple(sorted(uneven)), layout.keys[busiest], layout.rates[busiest], share)
 
 
 def _overload(
-    name: str, layout: NumberedLayout, spread: Spread, load: Load, amounts: Sequence[int]
+    name: str, layout: NumberedLayout, assignment: Assignment, load: Load, amounts: Sequence[int]
 ) -> Iterator[Overload]:
     if (peak := load.peak()) > load.limit:
         broker = load.ratios().index(peak)
-        held = (partition for partition, holders in enumerate(spread.holders) if broker in holders)
-        heaviest = max(held, key=amounts.__getitem__)
-        share = round(load.shares[broker])
-        key, amount = layout.keys[heaviest], amounts[heaviest]
-        yield Overload(name, layout.broker_ids[broker], share, peak, load.limit, key, amount)
+        partitions = (partition for partition, brokers in enumerate(assignment.assigned) if broker in brokers)
+        heaviest = max(partitions, key=amounts.__getitem__)
+        yield Overload(
+            load=name,
+            broker=layout.broker_ids[broker],
+            share=round(load.shares[broker]),
+            ratio=peak,
+            limit=load.limit,
+            partition=layout.keys[heaviest],
+            amount=amounts[heaviest],
+        )

@@ -11,10 +11,10 @@ import pytest
 
 from kcli.commands.leader_election import plan as elections
 from kcli.commands.reassign_partitions.plan_files import read_plan
-from kcli.commands.reassign_partitions.planners import parse_rule
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.monitor import alerting
+from kcli.reassignments.policy import read_rules
 from kcli.topics.plan import offsets
 from tests.support.thorough import seeds
 
@@ -34,7 +34,7 @@ READERS: dict[str, tuple[Any, Callable[[str], object]]] = {
     ),
     "placement-rules": (
         {"version": 1, "rules": [{"topics": "a.*", "brokers": [1], "replication_factor": 1, "leaders": [1]}]},
-        lambda path: [parse_rule(row) for row in documents.load(path, "placement-rules")["rules"]],
+        read_rules,
     ),
     "alerts": (
         {

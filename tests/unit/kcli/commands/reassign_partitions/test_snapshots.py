@@ -11,7 +11,7 @@ from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.planning import read_snapshot
 from kcli.errors import Setup
 from kcli.files import documents
-from kcli.reassignments.model import ClusterLayout, Disk, ReplicaLayout
+from kcli.reassignments.model import ClusterLayout, Disk, Policy, ReplicaLayout
 
 ORDERS, LOST = ("orders", 0), ("lost", 0)
 STORED = (StoredReplica(*ORDERS, 500, 0, False),)
@@ -25,13 +25,18 @@ CLUSTER = ClusterLayout(
         rates={ORDERS: 20},
         disks={1: Disk(2000, 900)},
         cordoned=frozenset({2}),
+        policy=Policy(demoted=frozenset({3})),
+        log_dirs={
+            1: (
+                LogDirectory("/a", 0, (), 1000, 800),
+                LogDirectory("/b", 0, STORED, 1000, 100),
+                LogDirectory("/c", 56, ()),
+            ),
+            2: (LogDirectory("/a", 0, STORED, is_cordoned=True),),
+            3: None,
+        },
     ),
     frozenset({LOST}),
-    {
-        1: (LogDirectory("/a", 0, (), 1000, 800), LogDirectory("/b", 0, STORED, 1000, 100), LogDirectory("/c", 56, ())),
-        2: (LogDirectory("/a", 0, STORED, is_cordoned=True),),
-        3: None,
-    },
 )
 ROW = {"topic": "t", "partition": 0, "replicas": [1], "bytes": 300, "writeBytesPerSecond": 1.6}
 
@@ -59,6 +64,19 @@ def test_a_snapshot_is_read_as_it_was_written():
 def test_without_free_bytes_a_disk_holds_only_its_replicas():
     layout = read(snapshot(ROW)).layout
     assert (layout.disks, layout.rates) == ({1: Disk(1000, 700)}, {("t", 0): 2})
+
+
+def test_without_free_bytes_a_directory_holds_its_replicas_and_a_share_of_those_whose_place_is_unknown():
+    broker = {"id": 1, "directories": [{"path": "/a", "capacityBytes": 1000}, {"path": "/b", "capacityBytes": 2000}]}
+    layout = read(snapshot(ROW | {"directories": ["/a"]}, ROW | {"partition": 1}, brokers=[broker])).layout
+    assert [directory.usable_bytes for directory in layout.log_dirs[1]] == [600, 1800]
+    assert layout.disks == {1: Disk(3000, 2400)}
+
+
+def test_a_directory_that_is_a_url_is_no_disk():
+    broker = {"id": 1, "directories": [{"path": "/a", "capacityBytes": 1000}, {"path": "remote://bucket"}]}
+    layout = read(snapshot(ROW, brokers=[broker])).layout
+    assert ([directory.path for directory in layout.log_dirs[1]], layout.disks) == (["/a"], {1: Disk(1000, 700)})
 
 
 @pytest.mark.parametrize(

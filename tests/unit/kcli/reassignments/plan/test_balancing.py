@@ -7,10 +7,11 @@ import pytest
 
 from kcli.client.model import Broker
 from kcli.errors import Failure
-from kcli.reassignments.model import Disk, Placement, ReplicaLayout
+from kcli.reassignments.model import Disk, Placement, ReplicaLayout, TopicRule
 from kcli.reassignments.plan.balancing import balance, copied_bytes, place
 from kcli.reassignments.plan.balancing.shares import fair_shares
 from kcli.reassignments.plan.balancing.skew import Overload, measure_skew
+from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 from tests.support.thorough import seeds
 from tests.support.uneven_clusters import (
     GOAL,
@@ -52,7 +53,8 @@ def test_a_plan_reaches_all_goals_and_a_second_one_is_empty(kind, seed):
     before = uneven_cluster(seed, **KINDS[kind])
     after = carried_out(before, balance(before))
     assert balance_of(after).misses(MIXED_DISKS_GOAL if kind == "mixed disks" else GOAL) == {}
-    assert measure_skew(after).is_balanced
+    skew = measure_skew(after)
+    assert skew.replicas.above(skew.replica_limits) == skew.leaders.above(skew.leader_limits) == []
     assert balance(after) == {}
 
 
@@ -157,10 +159,10 @@ def test_a_partition_that_is_larger_than_a_share_is_named():
 
 
 def test_no_plan_fills_a_disk():
-    disks = {0: Disk(100 * GB, 60 * GB), 1: Disk(100 * GB, 12 * GB)}
+    disks = {0: Disk(100 * GB, 60 * GB), 1: Disk(100 * GB, 17 * GB)}
     before = cluster("..", [(0,)] * 8, [5 * GB] * 8, disks=disks)
     assert stored_bytes(before.after(balance(before))) == {0: 30 * GB, 1: 10 * GB}
-    with pytest.raises(Failure, match=r"t-2 has 5.* GB, and would fill more than 95% of the disk .* may get it: 1"):
+    with pytest.raises(Failure, match=r"t-2 has 5.* GB, and would fill more than 95% of every disk .* may get it: 1"):
         place(before, dict.fromkeys(before.partitions, Placement(frozenset({1}), 1)))
 
 
@@ -204,8 +206,9 @@ def test_a_balance_of_any_cluster_keeps_the_hard_rules(seed):
         assert len({*replicas}) == len(replicas) == len(former)
         assert {*replicas} - {*former} <= before.brokers.keys() - before.cordoned
         assert rack_count(before, replicas) >= rack_count(before, former)
+        assert find_obstacle(controller_of(before), former, replicas) is None
     after = carried_out(before, moves)
-    assert measure_skew(after).in_too_few_racks == ()
+    assert not any(after.open_brokers.issuperset(after.partitions[key]) for key in measure_skew(after).in_uneven_racks)
     assert balance(after) == {}
 
 
@@ -214,7 +217,9 @@ def test_a_placement_is_met_with_the_fewest_copies(seed):
     random = Random(seed)
     before = odd_cluster(random)._replace(cordoned=frozenset())
     allowed = random.sample(sorted(before.brokers), random.randint(1, len(before.brokers)))
-    placement = Placement(frozenset(allowed), random.randint(1, len(allowed)), tuple(allowed[: random.randint(0, 1)]))
+    placement = Placement(frozenset(allowed), random.randint(1, len(allowed)))
+    rule = TopicRule(placement.brokers, tuple(allowed[: random.randint(0, 1)]))
+    before = before.with_policy(rules={topic: rule for topic, _ in before.partitions if topic != "t0"})
     placements = {key: placement for key in before.partitions if key[0] != "t0"}
     moves = place(before, placements)
     assert moves.keys() <= placements.keys()
@@ -222,7 +227,7 @@ def test_a_placement_is_met_with_the_fewest_copies(seed):
         former, replicas = before.partitions[key], moves.get(key, before.partitions[key])
         assert len({*replicas} & placement.brokers) == len(replicas) == placement.factor
         assert len({*replicas} & {*former}) == min(placement.factor, len({*former} & placement.brokers))
-        assert replicas[0] == next((b for b in (*placement.leaders, former[0]) if b in replicas), replicas[0])
+        assert replicas[0] == next((b for b in (*rule.leaders, former[0]) if b in replicas), replicas[0])
     assert place(carried_out(before, moves), placements) == {}
 
 

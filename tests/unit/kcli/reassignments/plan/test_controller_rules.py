@@ -2,7 +2,8 @@
 
 import pytest
 
-from kcli.reassignments.plan.controller_rules import Controller, Release, find_obstacle, release_of
+from kcli.reassignments.model import Release
+from kcli.reassignments.plan.controller_rules import Controller, find_obstacle, release_of
 
 RELEASES = (Release.ZOOKEEPER, Release.KRAFT_3, Release.KRAFT_4_3, Release.KRAFT_4_4, Release.UNKNOWN)
 

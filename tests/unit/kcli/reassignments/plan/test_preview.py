@@ -1,14 +1,18 @@
 """The effects of a plan, before it is carried out."""
 
-from kcli.reassignments.model import BrokerChange, BrokerLoad, MovePreview
+from kcli.reassignments.model import BrokerChange, BrokerLoad, Disk, MovePreview
 from kcli.reassignments.plan.preview import preview
 from tests.support.replica_layouts import text
 
 LAYOUT = text("0:12 1:23", "1a 2b 3c", "0:100 1:50")
 
 
+def with_disk(broker, free):
+    return LAYOUT._replace(disks={broker: Disk(1000, free)})
+
+
 def test_loads_bytes_and_time() -> None:
-    assert preview(LAYOUT, {("t", 0): (3, 2)}, throttle=30, disks={3: (1000, 600)}) == MovePreview(
+    assert preview(with_disk(3, free=600), {("t", 0): (3, 2)}, throttle=30) == MovePreview(
         (
             BrokerChange(1, "a", BrokerLoad(1, 1, 100), BrokerLoad(0, 0, 0), 0, None),
             BrokerChange(2, "b", BrokerLoad(2, 1, 150), BrokerLoad(2, 1, 150), 0, None),
@@ -40,21 +44,39 @@ def test_an_empty_plan() -> None:
     assert (effects.partitions, effects.replicas, effects.size, effects.seconds, effects.warnings) == (0, 0, 0, 0, ())
 
 
-def test_warnings() -> None:
-    moves = {("t", 0): (1,), ("t", 1): (2, 1)}
-    assert preview(LAYOUT, moves, min_isr={"t": 2}).warnings == (
-        "t would have 1 replica(s), and its min.insync.replicas is 2: no producer with acks=all could write",
+def test_the_free_space_includes_what_leaves() -> None:
+    effects = preview(with_disk(1, free=600), {("t", 0): (3, 2), ("t", 1): (2, 1)})
+    assert (effects.brokers[0].incoming, effects.brokers[0].free) == (50, 650)
+
+
+def test_a_new_factor_is_compared_with_the_minimum_of_replicas_in_sync() -> None:
+    assert preview(LAYOUT, {("t", 0): (1,)}, min_isr={"t": 2}).warnings == (
+        "t would have 1 replica, and min.insync.replicas is 2: writes with acks=all are then acknowledged by only 1, "
+        "or fail before Kafka 3.7",
     )
-    assert preview(LAYOUT, {("t", 1): (2, 1)}, min_isr={"t": 2}).warnings == (
-        "t would have as many replicas as its min.insync.replicas, 2: "
+    assert preview(LAYOUT, {("t", 1): (2, 1)}, min_isr={"t": 2}).warnings == ()
+
+
+def test_many_topics_share_a_warning() -> None:
+    layout = LAYOUT._replace(partitions={(topic, 0): (1, 2, 3) for topic in "abcdefg"})
+    moves = dict.fromkeys(layout.partitions, (1, 2))
+    assert preview(layout, moves, min_isr=dict.fromkeys("abcdefg", 2)).warnings == (
+        "a, b, c, d, e and 2 more would have 2 replicas, as many as min.insync.replicas: "
         "each restart of a broker stops producers with acks=all",
     )
-    assert preview(LAYOUT, {("t", 0): (3, 2)}, disks={3: (1000, 80)}).warnings == (
+
+
+def test_a_warning_names_a_disk_that_would_be_nearly_full() -> None:
+    moves = {("t", 0): (3, 2)}
+    assert preview(with_disk(3, free=80), moves).warnings == (
         "broker 3 has not enough disk space: 20 bytes are missing",
     )
-    assert preview(LAYOUT, {("t", 0): (3, 2)}, disks={3: (1000, 110)}).warnings == (
-        "broker 3 would have only 10 bytes left",
-    )
+    assert preview(with_disk(3, free=110), moves).warnings == ("broker 3 would have only 10 bytes left",)
+
+
+def test_a_warning_names_partitions_that_would_have_three_of_four_replicas_in_one_rack() -> None:
+    layout = text("0:1234", "1a 2a 3b 4b 5a")
+    assert preview(layout, {("t", 0): (1, 2, 3, 5)}).warnings == ("less evenly spread over the racks than now: t-0",)
 
 
 def test_a_warning_names_partitions_that_would_be_in_fewer_racks() -> None:

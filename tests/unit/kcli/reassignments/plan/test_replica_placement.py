@@ -40,8 +40,7 @@ def copies(layout: ReplicaLayout, moves: dict[TopicPartition, Replicas]) -> int:
 
 
 def racks_of(layout: ReplicaLayout, replicas: Replicas) -> int:
-    loads = BrokerLoads(layout)
-    return len({loads.rack(broker) for broker in replicas})
+    return len({layout.rack(broker) for broker in replicas})
 
 
 def check_moves(layout: ReplicaLayout, moves: dict[TopicPartition, Replicas]) -> None:
@@ -87,7 +86,7 @@ def test_a_new_replication_factor_copies_as_little_as_possible(layout: ReplicaLa
 def test_a_new_replica_goes_to_a_rack_of_its_own_if_there_is_one(layout: ReplicaLayout) -> None:
     factor = min(3, len(layout.brokers))
     moves = set_replication_factor(layout, ".*", factor)
-    racks = len({BrokerLoads(layout).rack(broker) for broker in layout.brokers})
+    racks = len({layout.rack(broker) for broker in layout.brokers})
     for key, row in moves.items():
         before = layout.partitions[key]
         if len(before) <= factor:

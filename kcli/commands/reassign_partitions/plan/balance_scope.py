@@ -1,0 +1,40 @@
+"""The options that limit what `kcli reassign balance` changes."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kcli.errors import Failure
+from kcli.reassignments.model import TOLERANCE, ReplicaLayout
+from kcli.reassignments.plan import replica_placement
+
+
+class BalanceScope(NamedTuple):
+    tolerance: float | None
+    max_bytes: int | None
+    topic: str | None
+    exclude_topic: tuple[str, ...]
+    exclude_brokers: frozenset[int]
+
+    def restrict(self, layout: ReplicaLayout) -> ReplicaLayout:
+        """The layout with these options in its policy. Raises Failure: a broker is unknown, or none is left."""
+        replica_placement.check_brokers(layout, self.exclude_brokers, " in --exclude-brokers")
+        if layout.brokers.keys() <= layout.cordoned:
+            advice = "Remove cordoned.log.dirs from the configs of those that shall stay."
+            raise Failure("All brokers are cordoned: there is nothing to balance", advice)
+        layout = layout.with_policy(tolerance=self.tolerance or TOLERANCE, excluded=self.exclude_brokers)
+        if not layout.open_brokers:
+            raise Failure("All brokers are excluded or cordoned: there is nothing to balance", "Exclude fewer brokers.")
+        return layout
+
+    def topics(self, layout: ReplicaLayout) -> set[str]:
+        """The topics that may move."""
+        return replica_placement.selected_topics(layout, self.topic, self.exclude_topic)
+
+    def restrictions(self) -> Iterator[str]:
+        """The options that may keep a plan from its goals."""
+        if self.max_bytes is not None:
+            yield "--max-bytes"
+        if self.topic is not None:
+            yield "--topic"
+        if self.exclude_topic:
+            yield "--exclude-topic"

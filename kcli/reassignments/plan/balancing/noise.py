@@ -1,0 +1,102 @@
+"""Whether a plan gains enough to be worth its copies, given that sizes and rates are only measurements.
+
+Tomorrow's measurements differ a little from today's, and the search then always finds a layout that fits them a little
+better. Copying data for that would never end. So a gain counts only as far as it exceeds what noise can cause, while a
+loss counts in full, and what is left has to pay for the bytes.
+"""
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kcli.reassignments.plan.balancing.assignment import Assignment
+from kcli.reassignments.plan.balancing.goals import VIOLATION_WEIGHTS, Load, Measures
+
+# How far the size and the write rate of a partition may be from those at the last plan.
+SIZE_NOISE = 0.02
+RATE_NOISE = 0.10
+# The errors of a broker's partitions partly cancel out. Their sum rarely exceeds so many times the root of its squares.
+_DEVIATIONS = 2.5
+# Where a load is near its limit, noise can make room for a move or two that even out counts.
+_COUNT_NOISE = 2
+# What it costs to copy the data of one average broker. Filling a new broker gains at least twice that in counts alone.
+_PRICE_OF_COPIES = 0.1
+
+
+class _BrokerLoad(NamedTuple):
+    """A broker's load over its share, and how much of that may be noise."""
+
+    ratio: float
+    noise: float
+
+
+class Standing(NamedTuple):
+    """How good an assignment is. The loads are ranked, because it is no gain if brokers only trade places."""
+
+    disks: Sequence[_BrokerLoad]
+    traffic: Sequence[_BrokerLoad]
+    measures: Measures
+
+
+def standing(assignment: Assignment) -> Standing:
+    return Standing(
+        disks=_ranked(assignment, assignment.disk, assignment.sizes, SIZE_NOISE),
+        traffic=_ranked(assignment, assignment.traffic, assignment.rates, RATE_NOISE),
+        measures=assignment.measures(),
+    )
+
+
+def is_clear_gain(before: Standing, assignment: Assignment, copied_bytes: int) -> bool:
+    """Whether an assignment has become so much better than `before` that this is worth copying these bytes."""
+    after = standing(assignment)
+    limits = assignment.limits
+    aims = limits.aims()
+    is_tight = _may_exceed(after.disks, limits.disk) or _may_exceed(after.traffic, limits.traffic)
+    count_noise = _COUNT_NOISE if is_tight else 0
+    old, new = before.measures, after.measures
+    mean_count = max(1, sum(assignment.count_shares)) / len(assignment.open)
+    topic_count = len(assignment.topic_counts)
+    gains = Measures(
+        disk=_load_gain(before.disks, after.disks, limits.disk, aims.disk),
+        traffic=_load_gain(before.traffic, after.traffic, limits.traffic, aims.traffic),
+        count_spread=_count_gain(old.count_spread, new.count_spread, limits.count_spread, count_noise / mean_count),
+        worst_topic=_count_gain(old.worst_topic, new.worst_topic, limits.worst_topic, count_noise),
+        mean_topic=_count_gain(old.mean_topic, new.mean_topic, limits.mean_topic, count_noise / topic_count),
+    )
+    average_broker = sum(assignment.disk.scales) / len(assignment.open)
+    cost = _PRICE_OF_COPIES * copied_bytes / max(1, average_broker)
+    return sum(weight * gain for weight, gain in zip(VIOLATION_WEIGHTS, gains, strict=True)) > cost
+
+
+def _ranked(assignment: Assignment, load: Load, amounts: Sequence[int], noise: float) -> list[_BrokerLoad]:
+    sums = [0] * len(load.scales)
+    squares = [0] * len(load.scales)
+    for brokers, amount in zip(assignment.assigned, amounts, strict=True):
+        for broker in brokers if amount else ():
+            sums[broker] += amount
+            squares[broker] += amount * amount
+    loads = [
+        _BrokerLoad(ratio, noise * min(total, _DEVIATIONS * math.sqrt(square)) / scale)
+        for ratio, total, square, scale in zip(load.ratios(), sums, squares, load.scales, strict=True)
+        if scale
+    ]
+    return sorted(loads, reverse=True)
+
+
+def _may_exceed(loads: Sequence[_BrokerLoad], limit: float) -> bool:
+    return any(load.ratio + load.noise > limit for load in loads)
+
+
+def _load_gain(before: Sequence[_BrokerLoad], after: Sequence[_BrokerLoad], limit: float, aim: float) -> float:
+    gain = 0.0
+    for old, new in zip(before, after, strict=True):
+        if old.ratio > max(limit, new.ratio):
+            gain += max(0, old.ratio - max(aim, new.ratio) - old.noise)
+        else:
+            gain -= max(0, new.ratio - max(limit, old.ratio))
+    return gain
+
+
+def _count_gain(old: float, new: float, limit: float, noise: float) -> float:
+    gain = max(0, old - limit) - max(0, new - limit)
+    return gain if gain < 0 else max(0, gain - noise)

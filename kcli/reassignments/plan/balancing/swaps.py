@@ -1,0 +1,128 @@
+"""Several moves that gain something together, though the first one alone loses: for a search that has got stuck."""
+
+import heapq
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from kcli.reassignments.plan.balancing.assignment import Assignment, Move
+
+# A smaller gain is a rounding error.
+MIN_GAIN = 1e-9
+# A swap tries so many partitions of a broker at so many destinations, from each of which so many others may leave.
+# Its time is the product of these four numbers.
+_SWAP_PARTITIONS = 12
+_SWAP_DESTINATIONS = 3
+_SWAP_RETURNS = 3
+# Of the partitions at a destination, it looks at no more than this.
+_SWAP_SAMPLE = 300
+
+# The partitions that may leave each broker. Some may have left it since.
+Movable = Mapping[int, Sequence[int]]
+
+
+def by_broker(holdings: Iterable[tuple[int, int]]) -> Movable:
+    movable = defaultdict[int, list[int]](list)
+    for partition, broker in holdings:
+        movable[broker].append(partition)
+    return dict(movable)
+
+
+def make_chain(assignment: Assignment, topic: int, movable: Movable) -> bool:
+    """Pass a partition from a broker with too much of a topic to one with too little, by way of other brokers."""
+    counts = assignment.topic_counts[topic]
+    for removing in sorted({counts.removing[broker] for broker in movable}):
+        if removing + counts.best_adding >= 0:
+            break
+        sources = [broker for broker in movable if counts.removing[broker] == removing]
+        for chain in _shortest_chains(assignment, sources, movable):
+            if len(chain) > 1 and removing + counts.adding[chain[-1].destination] < 0:
+                log_length = len(assignment.log)
+                if sum(_try_move(assignment, move) for move in chain) > MIN_GAIN:
+                    return True
+                assignment.undo_to(log_length)
+    return False
+
+
+def make_rotation(assignment: Assignment, partition: int, source: int, movable: Movable) -> bool:
+    """Relieve a broker of a partition, and pass on the others of its topic, `movable`, to keep the topic as even."""
+    counts, log_length = assignment.topic_counts[assignment.topics[partition]], len(assignment.log)
+    for destination in assignment.affordable_destinations(partition, source):
+        gain = _try_move(assignment, Move(partition, source, destination))
+        for chain in _shortest_chains(assignment, [destination], movable) if gain > -math.inf else ():
+            if counts.removing[destination] + counts.adding[chain[-1].destination] < 0:
+                if gain + sum(_try_move(assignment, move) for move in chain) > MIN_GAIN:
+                    return True
+                assignment.undo_to(log_length + 1)
+        assignment.undo_to(log_length)
+    return False
+
+
+def _shortest_chains(assignment: Assignment, sources: Sequence[int], movable: Movable) -> Iterator[list[Move]]:
+    """For each broker that can be reached from `sources`, a shortest chain of moves of different partitions."""
+    chains, queue = {broker: list[Move]() for broker in sources}, list(sources)
+    for source in queue:
+        for partition in movable.get(source, ()):
+            if any(move.partition == partition for move in chains[source]):
+                continue
+            for destination in assignment.destinations(partition, source):
+                if destination not in chains and destination not in assignment.assigned[partition]:
+                    chains[destination] = [*chains[source], Move(partition, source, destination)]
+                    queue.append(destination)
+                    yield chains[destination]
+
+
+def make_swap(assignment: Assignment, source: int, movable: Movable) -> bool:
+    """Relieve a broker of a partition that is too heavy for every destination, which then gives up lighter ones."""
+    partitions = [
+        partition
+        for partition in movable.get(source, ())
+        if source in assignment.assigned[partition]
+        and assignment.removal_gain(partition, source) > assignment.least_cost(partition)
+    ]
+    for partition in heapq.nlargest(
+        _SWAP_PARTITIONS, partitions, key=lambda number: assignment.removal_gain(number, source)
+    ):
+        destinations = assignment.affordable_destinations(partition, source)
+        costs = [(assignment.cheapest(partition, [broker])[0], broker) for broker in destinations]
+        for _, destination in heapq.nsmallest(_SWAP_DESTINATIONS, costs):
+            others = movable.get(destination, ())
+            # The partitions are in the order of their sizes, so a sample has all sizes.
+            if _swap(assignment, Move(partition, source, destination), others[:: 1 + len(others) // _SWAP_SAMPLE]):
+                return True
+    return False
+
+
+def _swap(assignment: Assignment, move: Move, others: Sequence[int]) -> bool:
+    log_length, gain = len(assignment.log), _try_move(assignment, move)
+    for _ in range(_SWAP_RETURNS):
+        if not -math.inf < gain <= MIN_GAIN or (next_move := _best_move(assignment, move.destination, others)) is None:
+            break
+        gain += _try_move(assignment, next_move)
+    if gain <= MIN_GAIN:
+        assignment.undo_to(log_length)
+    return gain > MIN_GAIN
+
+
+def _best_move(assignment: Assignment, source: int, partitions: Iterable[int]) -> Move | None:
+    best_gain, best_move = MIN_GAIN, None
+    for partition in partitions:
+        if source in assignment.assigned[partition]:
+            removal_gain = assignment.removal_gain(partition, source)
+            if removal_gain - assignment.least_cost(partition) > best_gain:
+                destinations = assignment.affordable_destinations(partition, source)
+                cost, destination = assignment.cheapest(partition, destinations, removal_gain - best_gain)
+                if destination is not None:
+                    best_gain, best_move = removal_gain - cost, Move(partition, source, destination)
+    return best_move
+
+
+def _try_move(assignment: Assignment, move: Move) -> float:
+    """Make a move, and return what it has gained. A move that is not allowed is not made, and loses infinitely."""
+    partition, source, destination = move
+    cost, accepted = assignment.cheapest(partition, [destination])
+    if accepted is None or destination not in assignment.affordable_destinations(partition, source):
+        return -math.inf
+    gain = assignment.removal_gain(partition, source) - cost
+    assignment.move(*move)
+    return gain
