@@ -7,10 +7,14 @@
 
 The report of a failed test gets a section for each of its clusters. Where kcli is installed, pytest loads this module
 in every run. So `kcli.testing` is imported only when a test starts a cluster.
+
+PYTEST_DONT_REWRITE: kcli's own assertions are no tests.
 """
 
-from collections.abc import Callable, Generator, Iterator
+import sys
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import ExitStack
+from importlib.machinery import ModuleSpec, PathFinder
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -21,6 +25,22 @@ if TYPE_CHECKING:
 
 # The reports of the running clusters, by the name of the fixture that has started them.
 _reports: dict[str, list["FailureReport"]] = {"kcli_cluster": [], "kcli_session_cluster": []}
+PACKAGES = frozenset({"kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server"})
+
+
+class _PlainImports:
+    """Finds kcli's modules before pytest does, which would rewrite all that come with a plugin: that takes a second."""
+
+    @staticmethod
+    def find_spec(name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:
+        return PathFinder.find_spec(name, path) if name.partition(".")[0] in PACKAGES else None
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
+    finder = _PlainImports()
+    sys.meta_path.insert(0, finder)
+    early_config.add_cleanup(lambda: sys.meta_path.remove(finder))
 
 
 def _cluster_factory(fixture: str, temporary_folders: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:

@@ -39,6 +39,11 @@ def code_blocks(text: str, *languages: str) -> list[str]:
     return [block.content for block in blocks(text) if block.type == "fence" and block.info in languages]
 
 
+def named_files(text: str) -> dict[str, str]:
+    """The code blocks that follow a line with a file name in backquotes and a colon, by that name."""
+    return dict(re.findall(r"^`([\w.]+)`:\n\n```\w+\n(.*?)^```", text, re.MULTILINE | re.DOTALL))
+
+
 def anchors(text: str) -> set[str]:
     """The anchors that GitHub gives to the headings. Headings with the same words are numbered."""
     counts: Counter[str] = Counter()

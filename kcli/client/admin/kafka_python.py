@@ -3,6 +3,9 @@
 kcli and kcli's own broker use the same message tables, so an error in a table would not show between them. For these
 APIs an independent implementation reads and writes the messages. The first use takes 20 ms, mostly for importing the
 package: its producer, consumer and crc32c, which `_package` postpones.
+
+A project that has kcli for its tests chooses its own release of kafka-python. So kcli's own messages are used if that
+is not release 3, and always in the process of the tests, which must find its `kafka` as it would without kcli.
 """
 
 import importlib.util
@@ -13,12 +16,16 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from kcli.client.admin.api_codecs import KEYS, ApiCodec
-from kcli.errors import Setup
+from kcli.client.admin.api_codecs import KEYS, ApiCodec, codec
+from kcli_protocol import api
+from kcli_protocol.schema import Struct
+
+# Its message classes are no public interface.
+SUPPORTED_RELEASE = "3."
 
 
 class KafkaPythonRequest:
-    """A request given as plain values: a dict stands for a struct. Its response is a message of kafka-python."""
+    """A request given as plain values: a dict stands for a struct. Its response has the fields of Kafka's schema."""
 
     def __init__(self, name: str, /, **fields: Any) -> None:
         self.codec, self.fields = _codec(name), fields
@@ -32,7 +39,38 @@ def _codec(name: str) -> ApiCodec:
     with _making, warnings.catch_warnings():
         # kafka-python 3.0 causes these. They would fail the tests of users who turn warnings into errors.
         warnings.filterwarnings("ignore", "(open|read)_text is deprecated", DeprecationWarning)
-        return _new_codec(name)
+        return _new_codec(name) if _can_use_kafka_python() else _own_codec(name)
+
+
+@cache
+def _can_use_kafka_python() -> bool:
+    is_command_line = "kcli.cli" in sys.modules
+    if not is_command_line:
+        return False
+    _package("kafka")
+    try:
+        from kafka.version import __version__
+    except ImportError:
+        return False
+    return bool(__version__.startswith(SUPPORTED_RELEASE))
+
+
+def _own_codec(name: str) -> ApiCodec:
+    own = codec(name)
+
+    def encode(version: int, message: KafkaPythonRequest) -> Any:
+        return own.encode(version, _own_message(api.request_struct(own.key, own.newest), message.fields))
+
+    return own._replace(encode=encode)
+
+
+def _own_message(struct: Struct, fields: Mapping[str, Any]) -> Any:
+    """Create a message of `kcli_protocol`, or a struct in it, from plain values. Its structs are all in arrays."""
+    values = dict(fields)
+    for field in struct.fields:
+        if isinstance(field.type, Struct) and values.get(field.name):
+            values[field.name] = [_own_message(field.type, row) for row in values[field.name]]
+    return struct.make(**values)
 
 
 @cache
@@ -50,14 +88,7 @@ def _new_codec(name: str) -> ApiCodec:
 
 def _classes(name: str) -> tuple[Any, Any]:
     """kafka-python's request and response classes for an API, made from the schemas in the package."""
-    _package("kafka")
-    try:
-        from kafka.protocol.api_message import ApiMessage
-    except ImportError as error:
-        raise Setup(
-            "The Python package 'kafka' that is installed here is not kafka-python 3, which kcli needs.",
-            "It may be an older version or a fork. Install kcli separately: pipx install, uv tool install.",
-        ) from error
+    from kafka.protocol.api_message import ApiMessage
 
     classes = [type(ApiMessage)(name + kind, (ApiMessage,), {}) for kind in ("Request", "Response")]
     return classes[0], classes[1]

@@ -2,6 +2,9 @@
 
 Its records have `offset`, `key`, `value`, `headers`, and `timestamp`, which may be None. If the reader cannot decode a
 record, `body` does, or raises the error: it supports header names that are not UTF-8. The tests compare both.
+
+The reader has a private name, and the user's project chooses the release of aiokafka. So it has to decode some batches
+as `body` does when it is loaded. Otherwise `body` decodes all records, and standard error gets a notice.
 """
 
 import sys
@@ -13,8 +16,8 @@ from struct import Struct
 from typing import Any, Protocol, TypeVar
 
 from kcli_protocol.buffers import Buffer
-from kcli_protocol.records import body, compression
-from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, header
+from kcli_protocol.records import body, build, compression
+from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, Record, header
 
 T = TypeVar("T")
 LIST_SIZE, LIST_BYTES = 1024, 64 * 1024  # with more, malloc returns the memory to the system, and requests it again
@@ -65,7 +68,7 @@ def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
     try:
         return summary(batch(data))
     except errors:
-        return summary(body.records(bytes(data[HEADER_SIZE:]), header(data)))
+        return summary(_read_with_body(data))
 
 
 def _records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
@@ -108,7 +111,7 @@ def import_reader_only() -> None:
     try:
         for name in packages:
             sys.modules[name] = module_from_spec(find_spec(name))  # type: ignore[arg-type]
-        _library()
+        _import_reader()
     except (ImportError, AttributeError):  # another release, whose modules have other names or dependencies
         for name in packages:
             sys.modules.pop(name, None)
@@ -116,11 +119,50 @@ def import_reader_only() -> None:
 
 @cache
 def _library() -> tuple[Any, tuple[type[Exception], ...]]:
-    """The compiled reader of batches, and its exceptions. Imported at first use, as that takes 90 ms."""
+    """The reader of batches, and its exceptions. It is imported at its first use, as that takes 90 ms."""
+    try:
+        reader, errors = _import_reader()
+        if _agrees_with_body(reader, errors):
+            return reader, errors
+        reason = "it decodes records differently"
+    # An unknown release can fail in any way.
+    except Exception as error:
+        reason = f"{type(error).__name__}: {error}"
+    sys.stderr.write(f"kcli cannot use the record decoder of this aiokafka ({reason}), and uses its own, slower one.\n")
+    return _read_with_body, ()
+
+
+def _import_reader() -> tuple[Any, tuple[type[Exception], ...]]:
     from aiokafka.errors import CorruptRecordException
     from aiokafka.record._crecords.default_records import DefaultRecordBatch
 
     return DefaultRecordBatch, (CorruptRecordException, UnicodeDecodeError, MemoryError, OverflowError)
+
+
+def _agrees_with_body(reader: Any, errors: tuple[type[Exception], ...]) -> bool:
+    """Whether the reader returns the same records, also from a view, and rejects a batch that is cut off."""
+    samples = [
+        Record(0, 1_000, b"key", b"v" * 200, (("name", b"value"), ("null", None))),
+        Record(1, 900, None, b""),
+        Record(2, 2_000, b"", None),
+    ]
+    for timestamp_type in (0, 1):
+        data = build.build(samples, base_offset=1 << 40, timestamp_type=timestamp_type)
+        decoded = [
+            Record(record.offset, timestamp_of(record), record.key, record.value, tuple(record.headers))
+            for record in reader(memoryview(data))
+        ]
+        if decoded != list(_read_with_body(data)):
+            return False
+    try:
+        list(reader(data[:-1]))
+    except errors:
+        return True
+    return False
+
+
+def _read_with_body(data: Buffer) -> Iterator[Record]:
+    return body.records(bytes(data[HEADER_SIZE:]), header(data))
 
 
 def timestamp_of(record: FastRecord) -> int:

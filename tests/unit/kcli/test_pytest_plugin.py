@@ -14,12 +14,11 @@ import pytest
 from kcli.cluster import processes
 from kcli.errors import Failure
 from kcli.testing import Cluster
-from tests.support.pages import code_blocks
+from tests.support.pages import code_blocks, named_files
 from tests.support.waiting import answers, until
 
 ROOT = Path(__file__).parents[3]
 GUIDE = (ROOT / "docs/guides/test-your-application.md").read_text()
-NAMED_BLOCK = re.compile(r"^`([\w.]+)`:\n\n```\w+\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
 
 @pytest.fixture
@@ -49,7 +48,7 @@ def run(folder: Path, site: Path, test: str, *options: str) -> "subprocess.Compl
 
 
 def test_the_test_of_the_guide_finds_the_bug_and_passes_after_the_fix(tmp_path: Path, installed: Path) -> None:
-    files = dict(NAMED_BLOCK.findall(GUIDE))
+    files = named_files(GUIDE)
     (fix,) = code_blocks(GUIDE, "diff")
     before, after = ("".join(line[1:] for line in fix.splitlines(True) if line[0] != sign) for sign in "+-")
     assert before in files["billing.py"]
@@ -147,3 +146,21 @@ def test_nodes_can_be_killed_restarted_paused_and_stopped(cluster: Cluster) -> N
     cluster.close()
     assert cluster.state(0) == "crashed"
     cluster.close()
+
+
+UNTOUCHED = """
+import sys
+
+def test_it(kcli_cluster, tmp_path):
+    (tmp_path / "kafka.yaml").write_text("acls: {user: [read orders]}")
+    kcli_cluster(manifest=tmp_path / "kafka.yaml", secure=True)
+    rewritten = [name for name, module in sys.modules.items() if "@pytest_ar" in getattr(module, "__dict__", ())]
+    assert [name for name in rewritten if name.startswith("kcli")] == []
+    assert "kafka" not in sys.modules
+"""
+
+
+def test_pytest_rewrites_no_module_of_kcli_and_the_package_kafka_is_left_alone(tmp_path: Path, installed: Path) -> None:
+    (next(installed.iterdir()) / "RECORD").write_text("kcli/__init__.py,,\nkcli_server/__init__.py,,\n")
+    result = run(tmp_path, installed, UNTOUCHED)
+    assert result.returncode == 0, result.stdout + result.stderr

@@ -159,9 +159,16 @@ def test_a_missing_address_of_localhost_is_reported(tmp_path: Path) -> None:
     ]
 
 
-def test_another_package_named_kafka_is_reported(tmp_path: Path, broker: Node) -> None:
-    result = Surrounding(tmp_path).with_package("kafka").kcli("acls", "--list", "--bootstrap-server", broker.bootstrap)
-    assert result.stderr.startswith("The Python package 'kafka' that is installed here is not kafka-python 3")
+def test_another_package_named_kafka_does_no_harm(tmp_path: Path, broker: Node) -> None:
+    quota = f"kcli configs --bootstrap-server {broker.bootstrap} --client other-kafka"
+    script = f"{quota} --alter --add-config producer_byte_rate=1000 && {quota} --describe"
+    result = (
+        Surrounding(tmp_path)
+        .with_package("kafka")
+        .run(f"{script} && {quota} --alter --delete-config producer_byte_rate")
+    )
+    assert (result.returncode, result.stderr) == (0, "")
+    assert "producer_byte_rate=1000.0" in result.stdout
 
 
 def test_a_full_disk_is_reported_and_no_process_remains(tmp_path: Path) -> None:

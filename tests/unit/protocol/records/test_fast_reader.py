@@ -124,3 +124,34 @@ def test_records_are_filtered_whose_lengths_take_one_two_and_three_bytes(horizon
     head = batch.header(data)
     filtered = filtering.filter_records(head, body_of(data), b"\0\1" * (len(sizes) // 2), horizon_ms)
     assert filtered == build.rebuild(head, records[1::2], delete_horizon_ms=horizon_ms)
+
+
+READ_A_BATCH = """
+from kcli_protocol.records import batch, build, fast_reader
+data = build.build([batch.Record(0, 5, b"key", b"value")])
+for _ in range(2):
+    print(fast_reader.summarize(data, lambda records: [record.value for record in records]))
+"""
+WRONG_READER = """
+from kcli_protocol.records import body
+def DefaultRecordBatch(data):
+    return [record._replace(value=None) for record in body.of_batch(data)]
+"""
+
+
+@pytest.mark.parametrize(("reader", "reason"), [("", "ImportError"), (WRONG_READER, "it decodes records differently")])
+def test_an_aiokafka_whose_reader_has_changed_is_replaced_with_one_notice(tmp_path, reader, reason) -> None:
+    package = tmp_path / "aiokafka"
+    (package / "record/_crecords").mkdir(parents=True)
+    (package / "__init__.py").touch()
+    (package / "errors.py").write_text("class CorruptRecordException(Exception): ...")
+    (package / "record/_crecords/default_records.py").write_text(reader)
+    result = subprocess.run(
+        [sys.executable, "-c", READ_A_BATCH], cwd=tmp_path, capture_output=True, text=True, check=True
+    )
+    (notice,) = result.stderr.splitlines()
+    assert (result.stdout, reason in notice) == ("[b'value']\n" * 2, True)
+
+
+def test_the_installed_aiokafka_passes_the_check() -> None:
+    assert subprocess.run([sys.executable, "-c", READ_A_BATCH], capture_output=True, check=True).stderr == b""
