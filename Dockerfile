@@ -12,11 +12,12 @@ COPY --from=build /opt/kcli /opt/kcli
 COPY docker/ /
 # The user's number and the folders are those of apache/kafka, so that a volume of its goes on here. Debian's own sh takes
 # away variables with a hyphen in their name, as KAFKA_LISTENER_NAME_X_SCRAM-SHA-512_SASL_JAAS_CONFIG has some.
+# `kcli cluster` controls the node through files in /opt/kcli/control.
 RUN ln -sf bash /bin/sh && ln -s /opt/kcli/bin/kcli /usr/local/bin/kcli \
  && kcli tools install /opt/kafka/bin && kcli tools install /usr/local/bin --no-suffix \
  && useradd --create-home --uid 1000 --shell /bin/bash appuser \
- && mkdir -p /opt/kafka/config /var/lib/kafka/data /etc/kafka/secrets /mnt/shared/config \
- && chown -R appuser:appuser /opt/kafka/config /var/lib/kafka /etc/kafka /etc/confluent /mnt/shared/config
+ && mkdir -p /opt/kcli/control /opt/kafka/config /var/lib/kafka/data /etc/kafka/secrets /mnt/shared/config \
+ && chown -R appuser:appuser /opt/kcli/control /opt/kafka/config /var/lib/kafka /etc/kafka /etc/confluent /mnt/shared/config
 EXPOSE 9092
 VOLUME ["/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"]
 USER appuser

@@ -12,48 +12,42 @@ In pytest, the fixture `kcli_cluster` makes them (see `kcli.pytest_plugin`). Els
         cluster.reset()
 """
 
-import functools
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING, ParamSpec, Self, TypeVar, Unpack
+from typing import TYPE_CHECKING, Self, Unpack
 
 from kcli.client.connection import properties
-from kcli.cluster import guard, log_cleanup, membership, network_partition, node_settings, resetting, security_settings
+from kcli.cluster import (
+    guard,
+    leaders,
+    log_cleanup,
+    membership,
+    network_partition,
+    node_settings,
+    resetting,
+    security_settings,
+)
 from kcli.cluster import nodes as local
+from kcli.cluster.api_versions import offer_release, parse_release
+from kcli.cluster.calls_from_tests import checked_timeout, fails_at_caller
+from kcli.cluster.fault_text import untrue_error_notice
 from kcli.cluster.faults import Fault, FaultOptions, Selection
 from kcli.cluster.local_cluster import CERTIFICATE, LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.node_settings import NodeAddresses
 from kcli.cluster.recording import Recording
+from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
 from kcli.groups import waiting
 
 if TYPE_CHECKING:
     from kcli.manifests.initial_manifest import InitialManifest
 
-P = ParamSpec("P")
-R = TypeVar("R")
 Paths = Path | str | Sequence[Path | str]
 Topics = str | Iterable[str]
-
-
-def _fails_at_caller(method: Callable[P, R]) -> Callable[P, R]:
-    """Let the traceback of a Failure end at the line of the test, and show its advice."""
-
-    @functools.wraps(method)
-    def call(*arguments: P.args, **options: P.kwargs) -> R:
-        __tracebackhide__ = True
-        try:
-            return method(*arguments, **options)
-        except Failure as failure:
-            if failure.advice:
-                failure.add_note(failure.advice)
-            raise failure.with_traceback(None) from None
-
-    return call
 
 
 class Cluster:
@@ -64,7 +58,7 @@ class Cluster:
     Raises kcli.errors.Failure, whose text says why: a node does not start; there is no such node.
     """
 
-    @_fails_at_caller
+    @fails_at_caller
     def __init__(
         self,
         folder: Path | str,
@@ -75,6 +69,7 @@ class Cluster:
         *,
         manifest: Paths | None = None,
         secure: bool = False,
+        api_versions: str | None = None,
     ) -> None:
         """Start the cluster, and wait until it answers.
 
@@ -85,7 +80,9 @@ class Cluster:
         schema_registry  whether the brokers serve one: see `schema_registry_url`
         manifest         files of `kcli manifest` with the topics, ACLs and users that it has, also after each `reset`
         secure           with TLS, passwords and an authorizer: see `client_config`
+        api_versions     an earlier release of Apache Kafka, such as "2.8": clients get only its API versions
         """
+        release = None if api_versions is None else parse_release(api_versions)
         self._manifest = None if manifest is None else _read_manifest(manifest)
         if brokers is None:
             brokers = self._manifest.brokers if self._manifest else 1
@@ -96,6 +93,7 @@ class Cluster:
         settings = node_settings.parse_config([f"{name}={value}" for name, value in (config or {}).items()])
         with self._cluster.locked():
             membership.create_cluster(self._cluster, nodes, settings, secure=secure)
+            offer_release(self._cluster, release)
             self._nodes = {folder.node: folder for folder in self._cluster.folders()}
             guard.kill_nodes_at_exit(self._cluster.path)
             try:
@@ -189,7 +187,7 @@ class Cluster:
         """Connect all nodes again, after `partition`."""
         local.set_partition(self._cluster, (), [])
 
-    @_fails_at_caller
+    @fails_at_caller
     def fault(self, request: str | Sequence[str] = (), **options: Unpack[FaultOptions]) -> Fault:
         """Let chosen requests of clients fail, until the end of a `with` block, in which the fault must fire.
 
@@ -197,9 +195,36 @@ class Cluster:
 
         request  the name of an API, or several; by default all. `FaultOptions` describes the other arguments
         """
-        return Fault(self._cluster, request, **options)
+        fault = Fault(self._cluster, request, **options)
+        # A warning would fail the tests of those who turn warnings into errors.
+        if notice := untrue_error_notice(fault.rule, "for_real=True"):
+            print_safely(notice, err=True)
+        return fault
 
-    @_fails_at_caller
+    @fails_at_caller
+    def leader(self, topic: str, partition: int) -> int | None:
+        """The broker that leads a partition; None if it has no leader."""
+        return leaders.leader(self._cluster, topic, partition)
+
+    @fails_at_caller
+    def move_leader(self, topic: str, partition: int, to: int, *, timeout: float = TIMEOUT_S) -> None:
+        """Make one of its replicas the leader of a partition, and wait until all nodes know that."""
+        leaders.move_leader(self._cluster, topic, partition, to, checked_timeout(timeout))
+
+    @fails_at_caller
+    def coordinator(self, *, group: str | None = None, transactional_id: str | None = None) -> int | None:
+        """The broker that coordinates a group or a transactional id, which need not exist yet; None if none does."""
+        return leaders.coordinator(self._cluster, leaders.Coordinated(group, transactional_id))
+
+    @fails_at_caller
+    def move_coordinator(
+        self, *, group: str | None = None, transactional_id: str | None = None, to: int, timeout: float = TIMEOUT_S
+    ) -> None:
+        """Make a broker the coordinator of a group or a transactional id, and wait until all nodes know that."""
+        subject = leaders.Coordinated(group, transactional_id)
+        leaders.move_coordinator(self._cluster, subject, to, checked_timeout(timeout))
+
+    @fails_at_caller
     def requests(
         self, request: str | Sequence[str] = (), *, errors_only: bool = False, **selection: Unpack[Selection]
     ) -> Recording:
@@ -210,41 +235,41 @@ class Cluster:
         """
         return Recording(self._cluster, request, errors_only=errors_only, **selection)
 
-    @_fails_at_caller
+    @fails_at_caller
     def wait_for_group(self, group: str, members: int | None = None, *, timeout: float = TIMEOUT_S) -> None:
-        """Wait until a consumer, share or streams group is stable, and each member has been given its partitions.
+        """Wait until a consumer, share or streams group is stable, and each partition of its topics has an owner.
 
         members  exactly so many; None: at least one; 0: wait until all have left
         timeout  in seconds; then a Failure says what the state of the group was
         """
-        waiting.wait_for_group(self._cluster, group, members, _checked(timeout))
+        waiting.wait_for_group(self._cluster, group, members, checked_timeout(timeout))
 
-    @_fails_at_caller
+    @fails_at_caller
     def wait_until_consumed(self, group: str, topics: Topics = (), *, timeout: float = TIMEOUT_S) -> None:
         """Wait until a group has committed (a share group: acknowledged) all records that its topics have now.
 
         topics   by default, those for which it has committed offsets, and those that are assigned to its members
         timeout  in seconds; then a Failure names the partitions that are not consumed
         """
-        waiting.wait_until_consumed(self._cluster, group, _names([topics]), _checked(timeout))
+        waiting.wait_until_consumed(self._cluster, group, _names([topics]), checked_timeout(timeout))
 
-    @_fails_at_caller
+    @fails_at_caller
     def compact(self, *topics: Topics, timeout: float = TIMEOUT_S) -> None:
         """Let the log cleaner compact all records that the topics have now, on all running replicas."""
-        log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.COMPACT_POLICY, _checked(timeout))
+        log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.COMPACT_POLICY, checked_timeout(timeout))
 
-    @_fails_at_caller
+    @fails_at_caller
     def apply_retention(self, *topics: Topics, timeout: float = TIMEOUT_S) -> None:
         """Delete the oldest records of topics as far as retention.ms and retention.bytes allow that now."""
-        log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.DELETE_POLICY, _checked(timeout))
+        log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.DELETE_POLICY, checked_timeout(timeout))
 
-    @_fails_at_caller
+    @fails_at_caller
     def reset(self, *, timeout: float = TIMEOUT_S) -> None:
         """Make the cluster what it was after its start, at the same addresses, in a fraction of the time.
 
         It ends all faults, removes all that clients have created, and applies the manifest again.
         """
-        resetting.reset_cluster(self._cluster, _checked(timeout))
+        resetting.reset_cluster(self._cluster, checked_timeout(timeout))
         if self._manifest:
             self._manifest.fill(self._cluster)
 
@@ -269,12 +294,6 @@ class Cluster:
 
 def _names(arguments: Iterable[Topics]) -> list[str]:
     return [name for topics in arguments for name in ([topics] if isinstance(topics, str) else topics)]
-
-
-def _checked(timeout: float) -> float:
-    if not isinstance(timeout, int | float) or not timeout >= 0:
-        raise Failure(f"The timeout must be a number of seconds from 0 on, not {timeout!r}.")
-    return timeout
 
 
 def _read_manifest(paths: Paths) -> "InitialManifest":

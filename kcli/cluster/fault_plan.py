@@ -12,12 +12,13 @@ from kcli_protocol import api as wire
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.by_hand import ALL
 from kcli_server.interception import random_faults
-from kcli_server.interception.rules import Effect, Rule
+from kcli_server.interception.rules import MAX_WAIT_MS, Effect, Rule
 from kcli_server.interception.selector import CLIENT_APIS, Selector, is_reserved
 from kcli_server.interception.subjects import KINDS, subject_kinds
+from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
 
 REQUEST_NAMES = tuple(CLIENT_APIS)
-MAX_WAIT_S = 3600
+MAX_WAIT_S = MAX_WAIT_MS // 1000
 # The nodes count these with one byte each.
 MAX_COUNT = 1_000_000
 MAX_PARTITION = (1 << 31) - 1
@@ -120,8 +121,12 @@ def plan_rule(
     probability: float | None,
     seed: int | None,
     any_seed: int,
+    broker_count: int | None,
 ) -> Rule:
-    """A rule for a checked selector. It gets `any_seed` if it needs a seed and has none. Raises Failure."""
+    """A rule for a checked selector. It gets `any_seed` if it needs a seed and has none. Raises Failure.
+
+    broker_count  of the cluster; None: it is not known
+    """
     if times is not None:
         _check_whole_number("The number of times", times, 1, MAX_COUNT)
     _check_whole_number("The number of requests to skip", skip, 0, MAX_COUNT)
@@ -136,6 +141,9 @@ def plan_rule(
         _check_random(selector, effect, is_counted=times is not None or skip > 0)
     else:
         _check_effect(selector.requests, effect)
+        if effect.for_real:
+            _check_true_error(effect, broker_count)
+        _check_requests(selector, effect)
     default_probability = random_faults.DEFAULT_PROBABILITY if random else 1.0
     seed = (any_seed if is_seeded else 0) if seed is None else seed
     return Rule(selector, effect, random, times, skip, probability or default_probability, seed)
@@ -158,8 +166,10 @@ def _check_effect(requests: Iterable[str], effect: Effect) -> None:
     if effect == Effect():
         raise Failure(
             "The fault has no effect.",
-            "Give an error, a delay, a throttle time, a closed connection or a lost response.",
+            "Give an error, a delay, a hold or another effect: see kcli cluster fault --help",
         )
+    if effect.alters_response and sum(map(bool, effect._replace(delay_ms=0))) > 1:
+        raise Failure("A corrupt batch, a truncated batch or stale leaders can only be combined with a delay.")
     if sum((effect.error is not None, effect.close_connection, effect.lose_response)) > 1:
         raise Failure("A fault has only one of an error, a closed connection and a lost response.")
     if effect.throttle_ms and (effect.close_connection or effect.lose_response):
@@ -169,6 +179,29 @@ def _check_effect(requests: Iterable[str], effect: Effect) -> None:
         fields = wire.response_struct(key, wire.served_versions(key)[1]).fields
         if all(field.name != "throttle_time_ms" for field in fields):
             raise Failure(f"The response to {request} has no throttle time.", "A delay works for every request.")
+
+
+def _check_true_error(effect: Effect, broker_count: int | None) -> None:
+    if effect.error is None or effect.error not in TRUE_ERRORS:
+        problem = "Only an error can be for real" if effect.error is None else f"{effect.error} cannot be for real"
+        raise Failure(f"{problem}.", f"These report a state that a fault can cause: {', '.join(TRUE_ERRORS)}.")
+    change = TRUE_ERRORS[effect.error].change
+    if effect.after_work and change is not StateChange.APPEND:
+        raise Failure(f"{effect.error} cannot come after the work if it is for real: the work would fail, too.")
+    if broker_count == 1 and change in (StateChange.MOVE_LEADER, StateChange.MOVE_COORDINATOR):
+        raise Failure(f"{effect.error} cannot be for real with only one broker.", "Start a cluster with three brokers.")
+
+
+def _check_requests(selector: Selector, effect: Effect) -> None:
+    """Check that the effect is possible for the selected requests, or for any request if none is specified."""
+    possible = effect.possible_requests
+    for request in selector.requests:
+        if request not in possible:
+            raise Failure(f"{request} requests cannot get this: {effect}.", f"These can: {', '.join(possible)}.")
+    if not selector.requests and (effect.alters_response or effect.for_real):
+        kinds = selector.subject.keys()
+        if not any(kinds <= subject_kinds(CLIENT_APIS[request]) for request in possible):
+            _check_kinds(next(iter(possible)), selector)
 
 
 def _check_whole_number(name: str, number: object, lowest: int, highest: float) -> None:

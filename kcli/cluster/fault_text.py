@@ -8,6 +8,7 @@ from kcli.text.tables import table_text
 from kcli.text.units import count_of
 from kcli_server.interception.rules import Rule
 from kcli_server.interception.selector import Selector
+from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
 
 
 class CountedRule(NamedTuple):
@@ -19,7 +20,12 @@ class CountedRule(NamedTuple):
     @property
     def is_active(self) -> bool:
         """Whether it can fire again."""
-        return self.rule.times is None or self.fired < self.rule.times
+        return not self.rule.released and (self.rule.times is None or self.fired < self.rule.times)
+
+    @property
+    def is_in_force(self) -> bool:
+        """Whether it can fire again, or requests are waiting for its release."""
+        return self.is_active or (self.rule.effect.hold and not self.rule.released)
 
 
 def selector_text(selector: Selector) -> str:
@@ -42,12 +48,23 @@ def _when_text(rule: Rule) -> str:
         f"probability {rule.probability:g}, seed {rule.seed}": rule.random or rule.probability < 1,
         "once" if rule.times == 1 else f"{rule.times} times": rule.times,
     }
-    return ", ".join(text for text, is_set in parts.items() if is_set) or "always"
+    when = ", ".join(text for text, is_set in parts.items() if is_set) or "always"
+    return f"{when}, released" if rule.released else when
 
 
 def rule_text(rule: Rule) -> str:
     """For example "NOT_ENOUGH_REPLICAS for Produce, topic orders (3 times)"."""
     return f"{_effect_text(rule)} for {selector_text(rule.selector)} ({_when_text(rule)})"
+
+
+def untrue_error_notice(rule: Rule, option: str) -> str | None:
+    """A notice for a rule whose error reports a state that it does not cause. `option` is the spelling of for-real."""
+    effect, true_error = rule.effect, TRUE_ERRORS.get(str(rule.effect.error))
+    if true_error is None or effect.for_real or (effect.after_work and true_error.change is StateChange.APPEND):
+        return None
+    notice = f"Fault {rule.id} only sends {effect.error}, and the state stays: {true_error.change.value}."
+    can_be_true = {*rule.selector.requests} <= {*true_error.requests}
+    return f"{notice} To cause that state, too, add {option}." if can_be_true else notice
 
 
 def rules_table(rules: Sequence[CountedRule]) -> str:
@@ -63,7 +80,7 @@ def status_lines(rules: Sequence[CountedRule], dir_option: str) -> str:
     lines = "".join(
         f"fault {counted.rule.id}: {rule_text(counted.rule)}; fired {count_of(counted.fired, 'time')}\n"
         for counted in rules
-        if counted.is_active
+        if counted.is_in_force
     )
     return lines and f"{lines}End the faults with: kcli cluster fault --clear{dir_option}\n"
 
@@ -73,7 +90,7 @@ def status_data(rules: Sequence[CountedRule]) -> dict[str, object]:
     active = [
         {"id": counted.rule.id, "description": rule_text(counted.rule), "fired": counted.fired}
         for counted in rules
-        if counted.is_active
+        if counted.is_in_force
     ]
     return {"faults": active} if active else {}
 
@@ -95,11 +112,17 @@ def rule_data(counted: CountedRule) -> dict[str, object]:
         "loseResponse": effect.lose_response,
         "delayMs": effect.delay_ms,
         "throttleMs": effect.throttle_ms,
+        "forReal": effect.for_real,
+        "hold": effect.hold,
+        "corrupt": effect.corrupt,
+        "truncate": effect.truncate,
+        "stale": effect.stale,
         "random": rule.random,
         "times": rule.times,
         "skip": rule.skip,
         "probability": rule.probability,
         "seed": rule.seed if rule.random or rule.probability < 1 else None,
         "fired": counted.fired,
+        "released": rule.released,
         "active": counted.is_active,
     }

@@ -1,28 +1,34 @@
-"""The fault rules of a local cluster: add, list and remove them. They are files that all nodes read."""
+"""The fault rules of a local cluster: add, list, await, release and remove them. All nodes read their files."""
 
-import json
 import os
 import secrets
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from types import TracebackType
-from typing import Self, TypedDict, Unpack
+from typing import Any, Self, TypedDict, Unpack
 
-from kcli.cluster import fault_plan, node_commands
+from kcli.cluster import container_node, fault_plan, node_commands
 from kcli.cluster.atomic_files import reading, write_atomically, writing
+from kcli.cluster.calls_from_tests import checked_timeout, fails_at_caller
 from kcli.cluster.fault_text import CountedRule, rule_text
 from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.metadata_sync import sync_unless_partitioned
+from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.nodes import dir_option, read_node
+from kcli.cluster.polling import Obstacle, poll
 from kcli.errors import Failure
 from kcli.files.atomic_writes import lock_folder
 from kcli.text.spelling import did_you_mean
-from kcli_server.interception.rules import Effect, Rule
+from kcli.text.units import count_of
+from kcli_server.interception.rules import Effect, Rule, RulesFile
 from kcli_server.interception.selector import Selector
-from kcli_server.model.cluster_folder import FAULTS, FIRED_COUNT, FIRED_SUFFIX, RULES
+from kcli_server.model.cluster_folder import FAULTS, FINISH_FAULTS, FIRED_COUNT, FIRED_SUFFIX, RULES
 
 MAX_RULES = 100
 # A seed that kcli chooses is short enough to type.
 SEEDS = 100_000
+EFFECT_FLAGS = [name for name, kind in Effect.__annotations__.items() if kind is bool]
+FIRING_ADVICE = "Does the client send such a request? kcli cluster requests shows what it sends."
 
 
 class Selection(TypedDict, total=False):
@@ -40,6 +46,11 @@ class FaultOptions(Selection, total=False):
     """What a fault selects, what it does, and when.
 
     error             its name or number; the request is not carried out, unless `after_work` is set
+    for_real          cause the state that the error reports: remove the member, fence the producer, move the leader
+    hold              do nothing with the request until `release`, and then carry it out, even if its client has gone
+    corrupt           flip a bit in the first batch of a Fetch response
+    truncate          cut off the last batch of a Fetch response
+    stale             let Metadata responses have the leaders and epochs from when the fault was added
     close_connection  close the connection, and do nothing
     lose_response     carry out the request, and close the connection instead of answering
     delay, throttle   seconds: hold back the response; put a throttle time into it
@@ -50,6 +61,11 @@ class FaultOptions(Selection, total=False):
 
     error: str | int | None
     after_work: bool
+    for_real: bool
+    hold: bool
+    corrupt: bool
+    truncate: bool
+    stale: bool
     close_connection: bool
     lose_response: bool
     delay: float | None
@@ -67,20 +83,22 @@ def make_selector(cluster: LocalCluster, request: str | Sequence[str], options: 
         raise TypeError(f"There is no argument '{name}'. {did_you_mean(name, known.__annotations__) or ''}".rstrip())
     requests = (request,) if isinstance(request, str) else tuple(request)
     selector = Selector(requests, **{name: options.get(name) for name in Selection.__annotations__})  # type: ignore[arg-type]
-    brokers = [folder.node for folder in cluster.folders() if read_node(folder).port is not None]
-    return fault_plan.checked_selector(selector, brokers)
+    return fault_plan.checked_selector(selector, _brokers(cluster))
+
+
+def _brokers(cluster: LocalCluster) -> list[int]:
+    return [folder.node for folder in cluster.folders() if read_node(folder).port is not None]
 
 
 def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: FaultOptions) -> Rule:
     """The rule that a user has described, without an id. Raises as `make_selector`."""
     selector, error = make_selector(cluster, request, options, FaultOptions), options.get("error")
+    flags: dict[str, Any] = {name: bool(options.get(name)) for name in EFFECT_FLAGS}
     effect = Effect(
-        None if error is None else fault_plan.error_name(error),
-        bool(options.get("after_work")),
-        bool(options.get("close_connection")),
-        bool(options.get("lose_response")),
-        fault_plan.wait_ms("delay", options.get("delay")),
-        fault_plan.wait_ms("throttle time", options.get("throttle")),
+        error=None if error is None else fault_plan.error_name(error),
+        delay_ms=fault_plan.wait_ms("delay", options.get("delay")),
+        throttle_ms=fault_plan.wait_ms("throttle time", options.get("throttle")),
+        **flags,
     )
     return fault_plan.plan_rule(
         selector,
@@ -91,25 +109,29 @@ def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: Faul
         probability=options.get("probability"),
         seed=options.get("seed"),
         any_seed=secrets.randbelow(SEEDS),
+        # Other brokers of a container's cluster run in other containers.
+        broker_count=None if cluster.path == container_node.CONTROL_DIRECTORY else len(_brokers(cluster)),
     )
 
 
 def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
     """Put a rule into force on all nodes, and return it with its id. Raises Failure; then it is not in force."""
     node_commands.check_channels(cluster.folders())
+    if rule.effect.stale:
+        sync_unless_partitioned(cluster)
     with _locked(cluster):
-        last_id, rules = _read_rules(cluster)
-        if len(rules) >= MAX_RULES:
+        former = _read_rules(cluster)
+        if len(former.rules) >= MAX_RULES:
             raise Failure(
                 f"The cluster has {MAX_RULES} faults, and cannot have more.",
                 f"Remove them with: kcli cluster fault --clear{dir_option(cluster)}",
             )
-        rule = rule._replace(id=last_id + 1)
-        _write_rules(cluster, rule.id, [*rules, rule])
+        rule = rule._replace(id=former.last_id + 1)
+        _write_rules(cluster, former._replace(last_id=rule.id, rules=(*former.rules, rule)))
         try:
             node_commands.reload_nodes(cluster.folders())
         except BaseException:
-            _write_rules(cluster, rule.id, rules)
+            _write_rules(cluster, former._replace(last_id=rule.id))
             # The first failure is the one to report.
             with suppress(Failure):
                 node_commands.reload_nodes(cluster.folders())
@@ -119,7 +141,69 @@ def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
 
 def list_rules(cluster: LocalCluster) -> list[CountedRule]:
     """All rules, the oldest first, also those that have fired as often as they may. Raises Failure."""
-    return [CountedRule(rule, fired_count(cluster, rule)) for rule in _read_rules(cluster)[1]]
+    return [CountedRule(rule, fired_count(cluster, rule)) for rule in _read_rules(cluster).rules]
+
+
+def rules_with_ids(cluster: LocalCluster, ids: Collection[int]) -> list[Rule]:
+    """Raises Failure if one of them does not exist."""
+    rules = {rule.id: rule for rule in _read_rules(cluster).rules} if ids else {}
+    if unknown := set(ids) - rules.keys():
+        raise Failure(f"There is no fault {min(unknown)}.", f"See: kcli cluster fault --list{dir_option(cluster)}")
+    return [rules[rule_id] for rule_id in ids]
+
+
+def never_fired(cluster: LocalCluster) -> list[str]:
+    """A sentence for each rule that has not fired, including the newest that were removed. Raises Failure."""
+    return [*_read_rules(cluster).never_fired, *_describe_unfired(list_rules(cluster))]
+
+
+def _describe_unfired(rules: Sequence[CountedRule]) -> list[str]:
+    return [f"Fault {rule.id} has never fired: {rule_text(rule)}." for rule, fired in rules if not fired]
+
+
+def wait_until_fired(cluster: LocalCluster, rule: Rule, times: int, timeout_s: float) -> int:
+    """Wait until a rule has fired at least so often, and has caused its state. Returns the count. Raises Failure."""
+    if type(times) is not int or not 1 <= times <= (rule.times or times):
+        limit = "" if rule.times is None else f", and at most {count_of(rule.times, 'time')}"
+        raise Failure(f"Cannot wait for {times!r} times: fault {rule.id} fires at least once{limit}.")
+
+    def check() -> int:
+        if (fired := fired_count(cluster, rule)) < times:
+            raise Obstacle(f"{rule_text(rule)} has fired {count_of(fired, 'time')}")
+        return fired
+
+    goal = "" if times == 1 else f" {times} times"
+    fired = poll(check, f"Fault {rule.id} has not fired{goal}", timeout_s, FIRING_ADVICE)
+    if rule.effect.for_real:
+        _finish_work(cluster, [rule])
+    return fired
+
+
+def release_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> list[CountedRule]:
+    """Let the requests go on that the rules with these ids, or all, are holding. Returns the rules. Raises Failure.
+
+    They hold no further requests. It returns when the requests are answered, unless they wait for other clients.
+    """
+    with _locked(cluster):
+        former = _read_rules(cluster)
+        released = {
+            rule: rule._replace(released=True)
+            for rule in former.rules
+            if rule.effect.hold and not rule.released and (ids is None or rule.id in ids)
+        }
+        if released:
+            _write_rules(cluster, former._replace(rules=tuple(released.get(rule, rule) for rule in former.rules)))
+            node_commands.reload_nodes(cluster.folders())
+    _finish_work(cluster, released)
+    return [CountedRule(rule, fired_count(cluster, rule)) for rule in released.values()]
+
+
+def _finish_work(cluster: LocalCluster, rules: Collection[Rule]) -> None:
+    """Wait for the requests that these rules have let go, and for the states that they cause."""
+    has_work = any(rule.effect.hold or rule.effect.for_real for rule in rules)
+    are_running = has_work and node_commands.send_command(cluster.folders(), FINISH_FAULTS)
+    if are_running and any(rule.effect.for_real for rule in rules):
+        sync_unless_partitioned(cluster)
 
 
 def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> list[CountedRule]:
@@ -128,16 +212,19 @@ def remove_rules(cluster: LocalCluster, ids: Collection[int] | None = None) -> l
         return []
     with _locked(cluster):
         try:
-            last_id, rules = _read_rules(cluster)
+            former = _read_rules(cluster)
         except _DamagedRules:
             if ids is not None:
                 raise
-            last_id, rules = 0, []
-        remaining = [rule for rule in rules if ids is not None and rule.id not in ids]
-        _write_rules(cluster, last_id, remaining)
+            former = RulesFile()
+        updated = former._replace(rules=tuple(rule for rule in former.rules if ids is not None and rule.id not in ids))
+        _write_rules(cluster, updated)
         node_commands.reload_nodes([folder for folder in cluster.folders() if folder.has_channel])
-        removed = [CountedRule(rule, fired_count(cluster, rule)) for rule in rules if rule not in remaining]
-        _remove_counts(cluster, last_id, remaining)
+        removed = [CountedRule(rule, fired_count(cluster, rule)) for rule in former.rules if rule not in updated.rules]
+        if unfired := _describe_unfired(removed):
+            _write_rules(cluster, updated._replace(never_fired=(*updated.never_fired, *unfired)[-MAX_RULES:]))
+        _remove_counts(cluster, updated.last_id, updated.rules)
+    _finish_work(cluster, [rule for rule, fired in removed if fired])
     return removed
 
 
@@ -182,8 +269,20 @@ class Fault:
             self._fired = max(self._fired, fired_count(self._cluster, self.rule))
         return self._fired
 
+    @fails_at_caller
+    def wait(self, times: int = 1, *, timeout: float = TIMEOUT_S) -> None:
+        """Wait until it has fired at least so often: a request is held, or the state of an error has been caused."""
+        wait_until_fired(self._cluster, self.rule, times, checked_timeout(timeout))
+
+    @fails_at_caller
+    def release(self) -> None:
+        """Carry out the requests that it holds, and hold no more."""
+        if not self.rule.effect.hold:
+            raise Failure(f"Fault {self.rule.id} holds no requests.", "Add it with hold=True, or end it with clear().")
+        release_rules(self._cluster, [self.rule.id])
+
     def clear(self) -> None:
-        """End the rule on all nodes."""
+        """End the rule on all nodes. Requests that it holds are carried out."""
         if not self._is_cleared:
             removed = remove_rules(self._cluster, [self.rule.id])
             self._fired = removed[0].fired if removed else self.fired
@@ -209,23 +308,21 @@ class _DamagedRules(Failure):
     """The file of the rules is not what kcli has written."""
 
 
-def _read_rules(cluster: LocalCluster) -> tuple[int, list[Rule]]:
-    """The last id that was given to a rule, and the rules. Raises Failure."""
+def _read_rules(cluster: LocalCluster) -> RulesFile:
+    """Raises Failure."""
     path = _path(cluster, RULES)
     try:
-        with reading(path), open(path, encoding="utf-8") as file:
-            document = json.load(file)
-        return int(document["last_id"]), [Rule.from_json(rule) for rule in document["rules"]]
+        with reading(path), open(path, "rb") as file:
+            return RulesFile.parse(file.read())
     except FileNotFoundError:
-        return 0, []
-    except (ValueError, KeyError, TypeError) as error:
+        return RulesFile()
+    except ValueError as error:
         advice = f"Remove all faults with: kcli cluster fault --clear{dir_option(cluster)}"
         raise _DamagedRules(f"{path} is damaged.", advice) from error
 
 
-def _write_rules(cluster: LocalCluster, last_id: int, rules: Sequence[Rule]) -> None:
-    document = {"last_id": last_id, "rules": [rule.to_json() for rule in rules]}
-    write_atomically(_path(cluster, RULES), json.dumps(document, indent=2) + "\n")
+def _write_rules(cluster: LocalCluster, contents: RulesFile) -> None:
+    write_atomically(_path(cluster, RULES), contents.text())
 
 
 @contextmanager

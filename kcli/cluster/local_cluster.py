@@ -7,18 +7,20 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from kcli.cluster import security_settings, servers
-from kcli.cluster.atomic_files import reading, write_atomically
+from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.cluster.node_folder import PREFIX, NodeFolder, is_locked
 from kcli.cluster.security_settings import ADMIN, USER
 from kcli.errors import Failure, Setup
 from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli_protocol.properties import format_properties
-from kcli_server.model.cluster_folder import FAULTS, RECORDINGS
+from kcli_server.model.cluster_folder import API_VERSIONS_RELEASE, FAULTS, RECORDINGS
 
 LOCK, PARTITION, REMOVED = ".lock", "partition", "removed"
 CERTIFICATE, USERS = "ca.pem", "users"  # of a secured cluster: its authority, and who has a client.properties here
 CLONE_STATE, PENDING_SNAPSHOT = "clone.json", "pending-snapshot"  # of a clone
 TO_RESTART = "nodes-to-restart"
+# This variable replaces the default folder. `kcli cluster run` sets it.
+DIR_VARIABLE = "KCLI_CLUSTER_DIR"
 
 
 class LocalCluster:
@@ -89,6 +91,12 @@ class LocalCluster:
     def folder(self, node: int) -> NodeFolder:
         return NodeFolder(self._path(f"{PREFIX}{node}"), node)
 
+    def create_control_folders(self) -> None:
+        """Create the folders in which nodes write, before a command of another user can. Raises Failure."""
+        for name in (FAULTS, RECORDINGS):
+            with writing(self._path(name)):
+                os.makedirs(self._path(name), exist_ok=True)
+
     def has_file(self, name: str) -> bool:
         return os.path.exists(self._path(name))
 
@@ -151,7 +159,8 @@ class LocalCluster:
     def remove(self) -> None:
         """Remove the cluster. Its folder goes when the lock is released, if nothing else is in it."""
         self.delete_folders(self.folders())
-        files = [self._path(name) for name in (REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE, TO_RESTART)]
+        names = REMOVED, PARTITION, CERTIFICATE, USERS, CLONE_STATE, TO_RESTART, API_VERSIONS_RELEASE
+        files = [self._path(name) for name in names]
         for name in (CLONE_SCHEMAS, PENDING_SNAPSHOT, FAULTS, RECORDINGS):
             shutil.rmtree(self._path(name), ignore_errors=not os.path.exists(self._path(name)))
         for path in (*map(self.client_properties, self.users()), *files):
@@ -207,4 +216,5 @@ def _check_path(path: str) -> None:
 
 
 def default_path() -> str:
-    return os.path.join(servers.state_dir(), "clusters", "default")
+    """The folder of the cluster for commands without --dir."""
+    return os.environ.get(DIR_VARIABLE) or os.path.join(servers.state_dir(), "clusters", "default")

@@ -20,6 +20,12 @@ def sync_metadata(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> None:
     send_waiting_command(cluster, CATCH_UP, {"offset": max(offsets.values())}, timeout_s)
 
 
+def sync_unless_partitioned(cluster: LocalCluster, timeout_s: float = TIMEOUT_S) -> None:
+    """The same, except during a network partition, in which some nodes are meant to fall behind."""
+    if not cluster.partition_text():
+        sync_metadata(cluster, timeout_s)
+
+
 def send_waiting_command(
     cluster: LocalCluster, name: str, arguments: Mapping[str, object], timeout_s: float
 ) -> dict[int, Any]:

@@ -102,7 +102,7 @@ class NodeFolder:
     def start(self) -> StartingServer:
         """Start the node. Raises Failure; no process is left then."""
         self.prepare_data()
-        self._open_channel()
+        self.open_channel()
         command = [*servers.server_command(self.settings), "--local", self.path]
         with processes.defer_interrupts(), ExitStack() as pipe:
             read_end, write_end = os.pipe()  # the node waits until it is recorded: this process may be killed before
@@ -110,8 +110,7 @@ class NodeFolder:
             pipe.callback(os.close, write_end)
             starting = servers.launch_server([*command, "--wait-for", str(read_end)], self.log, self.path, [read_end])
             try:
-                record = process_record.create_record(starting.process, self.path, starting.log_start)
-                process_record.write_record(self._process_record, record)
+                self.record_process(starting.process, starting.log_start)
             except BaseException:  # without the record no command could find the process
                 processes.send_signal(starting.process, signal.SIGKILL)
                 processes.wait_for_exit(starting.process, SIGNAL_TIMEOUT_S)
@@ -120,7 +119,11 @@ class NodeFolder:
             os.write(write_end, b"\n")
         return starting
 
-    def _open_channel(self) -> None:
+    def record_process(self, process: Process, log_start: int = 0) -> None:
+        """Note that this process is the node. Raises Failure."""
+        process_record.write_record(self._process_record, process_record.create_record(process, self.path, log_start))
+
+    def open_channel(self) -> None:
         """Make an empty folder for commands: those that an earlier process did not take are not for the next one."""
         with writing(self.commands):
             if self.has_channel:

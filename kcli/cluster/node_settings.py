@@ -261,9 +261,9 @@ def listener_settings(nodes: Sequence[Node], node: Node) -> dict[str, str]:
     """The settings with the node's own addresses and those of the controllers."""
     voters = [other for other in nodes if other.controller_port is not None]
     client_listener = security_settings.CLIENTS if node.login else security_settings.PLAIN
-    listeners = [_listener(client_listener, node.host, node.port)] if node.port is not None else []
+    listeners = [listener(client_listener, node.host, node.port)] if node.port is not None else []
     if node.controller_port is not None:
-        listeners.append(_listener("CONTROLLER", connect_host(node.host), node.controller_port))
+        listeners.append(listener("CONTROLLER", connect_host(node.host), node.controller_port))
     settings = {
         "controller.quorum.voters": ",".join(
             f"{voter.id}@{_host_and_port(voter.host, voter.controller_port)}" for voter in voters
@@ -271,9 +271,9 @@ def listener_settings(nodes: Sequence[Node], node: Node) -> dict[str, str]:
         "listeners": ",".join(listeners),
     }
     if node.port is not None and (node.advertised or node.host in EVERY_ADDRESS):
-        settings["advertised.listeners"] = _listener(client_listener, node.advertised or HOST, node.port)
+        settings["advertised.listeners"] = listener(client_listener, node.advertised or HOST, node.port)
     if node.registry_port is not None:
-        settings[REGISTRY] = _listener("", node.host or "0.0.0.0", node.registry_port).removeprefix("://")
+        settings[REGISTRY] = listener("", node.host or "0.0.0.0", node.registry_port).removeprefix("://")
     return settings
 
 
@@ -294,7 +294,7 @@ def _host_and_port(host: str, port: int | None) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-def _listener(name: str, host: str, port: int | None) -> str:
+def listener(name: str, host: str, port: int | None) -> str:
     return f"{name}://{f'[{host}]' if ':' in host else host}:{port}"
 
 
@@ -321,8 +321,8 @@ def node_of(settings: Mapping[str, str]) -> Node:
 def parse_listeners(text: str) -> dict[str, tuple[str, int]]:
     """The host and the port of each listener, by its name. Raises ValueError."""
     listeners = {}
-    for listener in filter(None, text.split(",")):
-        name, _, rest = listener.strip().partition("://")
+    for entry in filter(None, text.split(",")):
+        name, _, rest = entry.strip().partition("://")
         host, _, port = rest.rpartition(":")
         listeners[name] = (host.strip("[]"), int(port))
     return listeners

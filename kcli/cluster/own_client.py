@@ -4,10 +4,12 @@ from collections.abc import Mapping
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
+from kcli.client.transport.sockets import ROUTES
 from kcli.cluster import node_settings
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_folder import RUNNING
+from kcli.cluster.node_folder import RUNNING, NodeFolder
 from kcli.cluster.nodes import dir_option, read_node
+from kcli.cluster.security_settings import PLAIN
 from kcli.errors import Failure
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
@@ -19,12 +21,30 @@ def connect_to_running(cluster: LocalCluster, settings: Mapping[str, str] = {}) 
 
 def own_connection(cluster: LocalCluster, settings: Mapping[str, str] = {}) -> Connection:
     """The connection of `connect_to_running`, for callers that open it themselves."""
-    nodes = [read_node(folder) for folder in cluster.folders() if folder.state().status == RUNNING]
+    running = [folder for folder in cluster.folders() if folder.state().status == RUNNING]
+    nodes = [read_node(folder) for folder in running]
     brokers = [node for node in nodes if node.port is not None]
     if not brokers:
         raise not_running(cluster)
     addresses = tuple(map(node_settings.address, brokers))
-    return Connection(addresses, {**brokers[0].login, **settings, "client.id": CONTROL_CLIENT_ID})
+    own_settings = {**brokers[0].login, **settings, "client.id": CONTROL_CLIENT_ID}
+    if routes := ",".join(filter(None, map(_route, running))):
+        own_settings[ROUTES] = routes
+    return Connection(addresses, own_settings)
+
+
+def _route(folder: NodeFolder) -> str | None:
+    """The way to a broker that advertises an address for others, such as a mapped port. Raises Failure."""
+    settings = folder.load_settings()
+    advertised = node_settings.parse_listeners(settings.get("advertised.listeners", "")).get(PLAIN)
+    if advertised is None:
+        return None
+    if f"{PLAIN}:{PLAIN}" not in settings.get("listener.security.protocol.map", ""):
+        raise Failure(
+            f"kcli cluster has no credentials for node {folder.node}, all of whose listeners need TLS or SASL.",
+            "Add a listener with the protocol PLAINTEXT. Its port need not be published.",
+        )
+    return "{}:{}={}:{}".format(*advertised, *node_settings.address(read_node(folder)))
 
 
 def not_running(cluster: LocalCluster) -> Failure:

@@ -82,6 +82,8 @@ def _device_and_inode(folder: str) -> str:
 
 
 def _belongs_to(record: ProcessRecord, folder: str) -> bool:
-    """A running process has its folder as the current directory; for others the recorded inode decides."""
+    """The recorded inode decides, or the current directory of a running process, which is usually its folder."""
+    if record.folder == _device_and_inode(folder):
+        return True
     runs_there = processes.runs_in(record.process, folder) if record.is_visible else None
-    return record.folder in ("", _device_and_inode(folder)) if runs_there is None else runs_there
+    return not record.folder if runs_there is None else runs_there

@@ -148,12 +148,25 @@ def runs_in(process: Process, folder: str) -> bool | None:
 def working_directories() -> set[str]:
     """The current directories of the processes that this user may examine; empty on systems without /proc."""
     directories = set()
-    for name in os.listdir("/proc") if os.path.isdir("/proc/self") else ():
+    for pid in _visible_pids():
         # The process may have ended, or belong to another user.
         with suppress(OSError):
-            if name.isdigit():
-                directories.add(os.readlink(f"/proc/{name}/cwd"))
+            directories.add(os.readlink(f"/proc/{pid}/cwd"))
     return directories
+
+
+def with_variable(name: str) -> Iterator[Process]:
+    """The processes that were started with this environment variable; none on systems without /proc."""
+    entry = b"\0" + os.fsencode(name) + b"="
+    for pid in _visible_pids():
+        # The process may have ended, or belong to another user.
+        with suppress(OSError), open(f"/proc/{pid}/environ", "rb") as file:
+            if entry in b"\0" + file.read() and (process := find_process(pid)):
+                yield process
+
+
+def _visible_pids() -> list[int]:
+    return [int(name) for name in os.listdir("/proc") if name.isdigit()] if os.path.isdir("/proc/self") else []
 
 
 def pid_namespace() -> str:

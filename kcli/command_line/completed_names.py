@@ -20,6 +20,11 @@ def topics(connection: Connection) -> list[str]:
         return [topic.name for topic in admin.list_topics()]
 
 
+def partitions(connection: Connection) -> list[str]:
+    with open_admin(connection) as admin:
+        return [f"{topic.name}-{index}" for topic in admin.describe_topics() for index in range(len(topic.partitions))]
+
+
 def groups(connection: Connection) -> list[str]:
     with open_admin(connection) as admin:
         return [group.id for group in admin.list_groups()]

@@ -60,6 +60,7 @@ MAIN_OPTIONS = {
     "clone": "--from",
     "cluster compact": "--topic",
     "cluster wait": "--group",
+    "cluster coordinator": "--group",
 }
 # Every action may be a plain word. These tools have rules of their own for their actions, and declare them as flags.
 ACTION_FLAGS = {
@@ -135,7 +136,9 @@ OLD_SPELLINGS: dict[str, dict[str, str | None]] = {
 # An abbreviation that also fits an older option of the command means the older one. "*" stands for all commands.
 NEWER_OPTIONS: dict[str, tuple[str, ...]] = {
     "*": ("--help-all", "--wait"),
-    "cluster up": ("--until-offset",),
+    "cluster up": ("--until-offset", "--api-versions"),
+    "cluster fault": ("--release", "--truncate", "--hold"),
+    "cluster wait": ("--times",),
     "cluster pull": ("--until-offset",),
     "producer-perf-test": ("--duration",),
     **dict.fromkeys(

@@ -3,14 +3,14 @@
 import os
 import signal
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import click
 
 from kcli import server_files
 from kcli.client.connection import properties
-from kcli.cluster import processes, servers
-from kcli.cluster.node_folder import node_folder_of
+from kcli.cluster import container_node, processes, servers
+from kcli.cluster.node_folder import NodeFolder, node_folder_of
 from kcli.cluster.processes import Process
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.command_line import options
@@ -46,28 +46,45 @@ def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
     settings = properties.resolve_settings(properties.load(config) | properties.parse_pairs(overrides))
     node = settings.get("node.id", settings.get("broker.id", "")).strip()
     roles = settings.get("process.roles", "").strip()
+    control_folder = _control_folder(settings)
+    arguments = servers.server_command(config, overrides) + (["--local", control_folder.path] if control_folder else [])
     if daemon:
-        _start_in_background(config, overrides, node, roles)
+        _start_in_background(arguments, config, overrides, node, roles, control_folder)
         return
     signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGTERM,))  # the server handles it once it has started
     process = processes.find_process(os.getpid())  # the server keeps this process
     if process:
-        _record(process, node, roles, config)
+        _record(process, node, roles, config, control_folder)
     sys.stdout.flush()
-    arguments = servers.server_command(config, overrides)
     os.execve(arguments[0], arguments, servers.server_environment())
 
 
-def _start_in_background(config: str, overrides: Sequence[str], node: str, roles: str) -> None:
+def _control_folder(settings: Mapping[str, str]) -> NodeFolder | None:
+    """The folder through which `kcli cluster` controls the node of a container. The node starts without one, too."""
+    try:
+        return container_node.create_folder(settings)
+    except Failure as failure:
+        warn(f"{failure.message}\nSo kcli cluster cannot control this node.")
+        return None
+
+
+def _start_in_background(
+    arguments: Sequence[str],
+    config: str,
+    overrides: Sequence[str],
+    node: str,
+    roles: str,
+    control_folder: NodeFolder | None,
+) -> None:
     """Start the server in the background, wait until it answers, and print its state."""
     from kcli.server_files import storage as storage_formats
 
     # A server in the background cannot print what is wrong with its file, so this checks it first.
     listener = storage_formats.first_listener(config, properties.parse_pairs(overrides))
     log = _create_log_directory(node)
-    starting = servers.launch_server(servers.server_command(config, overrides), log, os.getcwd())
+    starting = servers.launch_server(arguments, log, os.getcwd())
     try:
-        stop_command = _record(starting.process, node, roles, config)
+        stop_command = _record(starting.process, node, roles, config, control_folder)
     except BaseException:
         processes.send_signal(starting.process, signal.SIGKILL)  # without a record, nobody would know that it runs
         raise
@@ -75,11 +92,13 @@ def _start_in_background(config: str, overrides: Sequence[str], node: str, roles
     click.echo(f"Server {node} {state}, log {log}. Stop it with: {stop_command}")
 
 
-def _record(process: Process, node: str, roles: str, config: str) -> str:
+def _record(process: Process, node: str, roles: str, config: str, control_folder: NodeFolder | None) -> str:
     """Record a server for `kcli server-stop`; return the command that stops it.
 
     If the record cannot be written, this prints a warning and the server starts all the same, as Apache Kafka's does.
     """
+    if control_folder:
+        control_folder.record_process(process)
     try:
         servers.record_server(process, node, roles, os.path.abspath(config))
     except Failure as failure:

@@ -15,13 +15,13 @@ from kcli.errors import Failure
 
 
 def active_faults(addresses: Collection[Address]) -> tuple[ActiveFault, ...]:
-    """The rules that can still fire in the local cluster at one of these addresses. Raises Failure."""
+    """The rules that are in force in the local cluster at one of these addresses. Raises Failure."""
     cluster = _running_cluster_at(addresses)
     if cluster is None:
         return ()
     return tuple(
         ActiveFault(rule.id, rule_text(rule), f"kcli cluster fault --clear --id {rule.id}{dir_option(cluster)}")
-        for rule in (counted.rule for counted in list_rules(cluster) if counted.is_active)
+        for rule in (counted.rule for counted in list_rules(cluster) if counted.is_in_force)
     )
 
 

@@ -1,7 +1,6 @@
 """Wait until a group of a local cluster, of any type, is stable, or has consumed the records of its topics."""
 
-import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import TypeVar
 
 from kcli.client.admin import Admin
@@ -11,8 +10,8 @@ from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.own_client import connect_to_running
 from kcli.cluster.partition_progress import end_offsets, finished_offsets
-from kcli.command_line.progress import ProgressLine
-from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.cluster.polling import Obstacle, poll
+from kcli.errors import Failure, Refused, few_of
 from kcli.groups.plan import waiting as plan
 from kcli.groups.plan.waiting import GroupState, LogEntry
 from kcli.text.units import count_of
@@ -22,18 +21,13 @@ from kcli_protocol.records import batch, body, control
 K = TypeVar("K")
 V = TypeVar("V")
 
-FIRST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
 # A request to a paused node must not take up the whole wait.
 TIMEOUTS = dict.fromkeys(("request.timeout.ms", "default.api.timeout.ms", "socket.connection.setup.timeout.ms"), "5000")
 POLLING_ADVICE = "Consumers join, rebalance and commit only while they poll: does the application run meanwhile?"
 
 
-class Obstacle(Exception):
-    """The wait is not over; the text says what the state is."""
-
-
 def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeout_s: float) -> GroupState:
-    """Wait until a group is stable, and each member has its partitions. Raises Failure, which describes the group.
+    """Wait until a group is stable, and each partition of its topics has an owner. Raises Failure with its state.
 
     members  how many it has to have; None: at least one; 0: it has to be empty
     """
@@ -44,11 +38,13 @@ def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeo
         state = _describe(admin, group)
         if obstacle := plan.obstacle_to_stability(state, members):
             raise Obstacle(obstacle)
+        if obstacle := plan.obstacle_in_assignment(state, _subscribed_partitions(admin, state)):
+            raise Obstacle(obstacle)
         return state
 
     goal = "stable" if members is None else f"stable with {count_of(members, 'member')}" if members else "empty"
     with connect_to_running(cluster, TIMEOUTS) as admin:
-        return _poll(check, f"Group '{group}' is not {goal}", timeout_s)
+        return poll(check, f"Group '{group}' is not {goal}", timeout_s, POLLING_ADVICE)
 
 
 def wait_until_consumed(
@@ -61,24 +57,7 @@ def wait_until_consumed(
     """
     with connect_to_running(cluster, TIMEOUTS) as admin:
         consumption = _Consumption(cluster, admin, group, topics)
-        return _poll(consumption.check, f"Group '{group}' has not consumed all records", timeout_s)
-
-
-def _poll(check: Callable[[], V], problem: str, timeout_s: float) -> V:
-    """Repeat a check until it returns. Errors of the cluster are obstacles, too: a node may just have been killed."""
-    deadline, pause_s = time.monotonic() + timeout_s, FIRST_POLL_S
-    with ProgressLine() as progress:
-        while True:
-            try:
-                return check()
-            except (Obstacle, Refused, Unreachable) as error:
-                if time.monotonic() >= deadline:
-                    advice = POLLING_ADVICE if isinstance(error, Obstacle) else error.advice
-                    raise Failure(f"{problem} after {timeout_s:g} s: {str(error).rstrip('.')}.", advice) from None
-                if progress.is_due():
-                    progress.show(f"{problem}: {error}")
-            time.sleep(pause_s)
-            pause_s = min(2 * pause_s, LONGEST_POLL_S)
+        return poll(consumption.check, f"Group '{group}' has not consumed all records", timeout_s, POLLING_ADVICE)
 
 
 def _describe(admin: Admin, group: str) -> GroupState:
@@ -94,6 +73,20 @@ def _describe(admin: Admin, group: str) -> GroupState:
             raise description
     others = [listing.id for listing in admin.list_groups({})]
     raise Obstacle(f"there is no such group, only {few_of(others)}" if others else "there is no such group")
+
+
+def _subscribed_partitions(admin: Admin, state: GroupState) -> list[TopicPartition]:
+    """The partitions of the existing topics to which members subscribe."""
+    if not state.subscribed_topics and not state.subscribed_regexes:
+        return []
+    topics = {topic.name: topic for topic in admin.describe_topics()}
+    names = topics.keys() & state.subscribed_topics
+    for regex in state.subscribed_regexes:
+        # This import is slow, and few groups need it.
+        from kcli_protocol.re2_patterns import Regex
+
+        names.update(Regex(regex).matching(topics))
+    return [(name, index) for name in sorted(names) for index in range(len(topics[name].partitions))]
 
 
 class _Consumption:
@@ -122,8 +115,10 @@ class _Consumption:
             members = count_of(len(state.client_ids), "member")
             raise Obstacle(f"{few_of(obstacles, '; ')}; the group is {state.state} with {members}")
         # During a rebalance, the members may read topics that are not known yet.
-        if state.client_ids and not self._topics and (obstacle := plan.obstacle_to_stability(state, None)):
-            raise Obstacle(obstacle)
+        if state.client_ids and not self._topics:
+            unknown = [key for key in _subscribed_partitions(self._admin, state) if key not in self._ends]
+            if obstacle := plan.obstacle_to_stability(state, None) or plan.obstacle_in_assignment(state, unknown):
+                raise Obstacle(obstacle)
         if not partitions:
             raise Obstacle("it has neither committed offsets nor members with partitions")
         return {key: self._ends[key] for key in partitions}

@@ -123,6 +123,7 @@ class Node:
                 config, cluster_id, self.logs, disk, to_controllers, clock, rng, self
             )
             self.quorum, self._bootstrap_records = opened.quorum, opened.bootstrap
+            self.formatted_records = opened.bootstrap_records
             max_idle_ms = config.number("metadata.max.idle.interval.ms")
             self.controller = ActiveController(self.quorum, clock, max_idle_ms, ignores_case=self.logs.ignores_case)
             self.heartbeat_manager = BrokerHeartbeatManager(config, cluster_id, self.controller, network, clock, rng)

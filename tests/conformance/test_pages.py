@@ -46,7 +46,13 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         ],
     },
     "three brokers": {
-        "docs/guides/faults.md": [r"^plain\nplain\nidempotent$", r"^Removed fault 3, which fired \d+ times?: random"],
+        "docs/guides/faults.md": [
+            r"^plain\nplain\nidempotent$",
+            r"^Removed fault 3, which fired 1 time: NOT_LEADER_OR_FOLLOWER for real",
+            r"^Broker 2 leads transfers-0.\nBroker 2 leads transfers-0.\nBroker 1 coordinates",
+            r"^Released fault 4, which held 1 request",
+            r"^Removed fault 5, which fired \d+ times?: random",
+        ],
         "docs/guides/doctor.md": [r"^\w+ +(brokers|listeners): Broker 2 ", r"^The exit code is 2\.$"],
         "docs/guides/monitor.md": [r"^brokers +3 up, controller: \d$"],
         "docs/guides/add-or-retire-a-broker.md": [

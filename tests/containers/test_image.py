@@ -32,6 +32,21 @@ def serves(container: Container, line: str = STARTED) -> None:
     until(lambda: line in container.log, SECONDS, line)
 
 
+def controls(docker: Engine, kafka: Container, at: str) -> None:
+    """Faults, requests, waits and a reset by docker exec, for a client outside."""
+    kafka.sh("kcli cluster fault --request Produce --topic b --lose-response --times 1")
+    kafka.sh("kcli cluster requests --request Produce --max-requests 2 > /tmp/requests 2>&1 &")
+    until(lambda: "Watching" in kafka.sh("cat /tmp/requests"), SECONDS, "the recording")
+    docker.sh(f"echo twice | kcli produce b {at} --command-property enable.idempotence=false")
+    assert kafka.sh("kcli cluster wait --fault 1") == "Fault 1 has fired 1 time.\n"
+    until(lambda: kafka.sh("cat /tmp/requests").count("Produce") == 2, SECONDS, "both requests")
+    assert docker.sh(f"kcli consume b {at} --group readers --from-beginning --max 2") == "twice\ntwice\n"
+    assert "has consumed all records" in kafka.sh("kcli cluster wait --group readers --consumed")
+    assert kafka.sh("kcli cluster leader b-0") == "Broker 1 leads b-0.\n"
+    kafka.sh("kcli cluster reset --yes")
+    assert docker.sh(f"kcli topics {at} --list").split() == []
+
+
 def test_a_container_without_a_word_is_a_broker_that_ends_when_it_is_asked_to(docker: Engine) -> None:
     kafka = docker.run("plain", {})
     serves(kafka)
@@ -105,7 +120,23 @@ def test_testcontainers_start_it(docker: Engine, language: str, steps: str, line
     assert "listener.name.secure.scram-sha-512.sasl.jaas.config=ScramLoginModule required;" in settings
     users = docker.sh(f"kcli configs {at} --describe --entity-type users")
     assert ("ann" in users) == (language == "node")
+    controls(docker, kafka, at)
+    assert docker.sh(f"kcli configs {at} --describe --entity-type users") == users
     kafka.end()
+
+
+def test_a_node_whose_only_address_is_a_mapped_port_can_be_controlled(docker: Engine) -> None:
+    port = docker.publish("mapped", 9092)
+    variables = NODE | {
+        "KAFKA_LISTENERS": "BROKER://:9092,CONTROLLER://:9094",
+        "KAFKA_ADVERTISED_LISTENERS": f"BROKER://localhost:{port}",
+    }
+    kafka = docker.run("mapped", variables)
+    serves(kafka)
+    at = f"--bootstrap-server localhost:{port}"
+    controls(docker, kafka, at)
+    assert "group.initial.rebalance.delay.ms=3000 " in docker.sh(f"kcli configs {at} --describe --broker 1 --all")
+    assert kafka.stop() == 0
 
 
 JAAS = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="secret"{};'

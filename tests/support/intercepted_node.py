@@ -36,9 +36,9 @@ class InterceptedNode(ShareNode):
     async def __aexit__(self, *exception: object) -> None:
         self.interceptor.close()
 
-    async def intercept(self) -> None:
+    async def intercept(self, release: str | None = None) -> None:
         """Begin to follow the folder, as a node does at its start, and connect."""
-        self.interceptor = Interceptor(self.cluster.path, self.node.broker)
+        self.interceptor = Interceptor(self.cluster.path, self.node.broker, release)
         self.node.intercept_clients(self.interceptor.intercept)
         self.interceptor.reload()
         await self.connect()
@@ -53,6 +53,10 @@ class InterceptedNode(ShareNode):
 
     def clear(self, fault: Fault) -> None:
         fault.clear()
+        self.interceptor.reload()
+
+    def release(self, fault: Fault) -> None:
+        fault.release()
         self.interceptor.reload()
 
     def recording(self, *request: str, **options: Any) -> Recording:

@@ -118,6 +118,8 @@ def wrong_command_lines(text: str) -> Iterator[str]:
 
 
 def _is_known(line: str) -> bool:
+    # After two dashes come the words of another program.
+    line = line.partition(" -- ")[0]
     typed, *words = line.split()
     name = ALIASES.get(typed, typed)
     if name in (*HIDDEN, "help") or name.startswith("kafka-"):

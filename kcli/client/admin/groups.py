@@ -244,6 +244,8 @@ def _consumer_group(row: Any, coordinator: Broker) -> Group:
             member.member_epoch,
             read_assignment(member.target_assignment),
             MEMBER_KINDS.get(member.member_type),
+            subscribed_topics=tuple(member.subscribed_topic_names),
+            subscribed_regex=member.subscribed_topic_regex or None,
         )
         for member in row.members
     )
@@ -264,6 +266,7 @@ def _classic_group(row: Any, coordinator: Broker) -> Group | Refused:
             member.client_id,
             member.client_host,
             read_classic_assignment(member.member_assignment) if consumers else (),
+            subscribed_topics=_classic_subscription(member.member_metadata) if consumers else (),
         )
         for member in row.members
     )
@@ -286,6 +289,16 @@ def read_classic_assignment(data: bytes) -> tuple[TopicPartition, ...]:
     except Rejected:
         return ()
     return tuple(sorted((topic.topic, index) for topic in topics for index in topic.partitions))
+
+
+def _classic_subscription(data: bytes) -> tuple[str, ...]:
+    """The topics of a classic consumer; empty during a rebalance, and if the bytes are not in the consumer format."""
+    from kcli_protocol.consumer_protocol import read_subscription
+
+    try:
+        return tuple(read_subscription(data).topics)
+    except Rejected:
+        return ()
 
 
 def _offsets(topics: Iterable[Any]) -> dict[TopicPartition, CommittedOffset]:

@@ -38,6 +38,8 @@ class GroupMember(NamedTuple):
     epoch: int | None = None
     target: tuple[TopicPartition, ...] = ()
     upgraded: bool | None = None
+    subscribed_topics: tuple[str, ...] = ()
+    subscribed_regex: str | None = None
 
 
 class Group(NamedTuple):

@@ -31,6 +31,8 @@ ADDRESS_TIMEOUT_S = 0.5  # of each address, if a name has several: longer than a
 MAX_SASL_ANSWER_BYTES = 512 * 1024
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 BUFFERS = {"send.buffer.bytes": socket.SO_SNDBUF, "receive.buffer.bytes": socket.SO_RCVBUF}
+# kcli's own setting for clients on the host of a broker: ADVERTISED_HOST:PORT=HOST:PORT,...
+ROUTES = "kcli.routes"
 
 
 class Session(NamedTuple):
@@ -71,7 +73,7 @@ def _session(protocol: str, address: Address, settings: Mapping[str, str], timeo
     login = _log_in(settings, address) if protocol.startswith("SASL") else None
     tls_context = _tls_context(settings) if protocol.endswith("SSL") else None
     buffer_sizes, deadline = _buffer_sizes(settings), Deadline(timeout_s)
-    connected, lifetime_ms = _connect(address, deadline, buffer_sizes, tls_context), 0
+    connected, lifetime_ms = _connect(_routed(address, settings), deadline, buffer_sizes, tls_context), 0
     try:
         if tls_context:
             _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
@@ -81,6 +83,15 @@ def _session(protocol: str, address: Address, settings: Mapping[str, str], timeo
         connected.close()
         raise
     return Session(connected, lifetime_ms)
+
+
+def _routed(address: Address, settings: Mapping[str, str]) -> Address:
+    for route in settings.get(ROUTES, "").split(","):
+        advertised, _, actual = route.partition("=")
+        if advertised == f"{address[0]}:{address[1]}":
+            host, _, port = actual.rpartition(":")
+            return host, int(port)
+    return address
 
 
 def client_id(settings: Mapping[str, str]) -> str:

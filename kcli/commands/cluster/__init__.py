@@ -9,6 +9,7 @@ EXAMPLES = """
     kcli cluster up --brokers 3
     kcli cluster up --port 19092 --dir /tmp/other --config log.retention.hours=1
     kcli cluster up --from prod --topic orders --since -2h; kcli cluster pull
+    kcli cluster run --manifest kafka.yaml -- go test ./...
     kcli cluster status
     kcli cluster kill 0; kcli cluster start 0
     kcli cluster rolling-restart
@@ -16,6 +17,7 @@ EXAMPLES = """
     kcli cluster partition 0 1,2; kcli cluster heal
     kcli cluster fault --request Produce --lose-response --times 1
     kcli cluster requests --follow
+    kcli cluster leader orders-0 --to 2
     kcli cluster logs 0 -f
     kcli cluster down; kcli cluster wipe
     kcli cluster cluster-id --bootstrap-server localhost:9092
@@ -26,6 +28,7 @@ LIST_NOTE = "list is short for list-endpoints: the brokers of one cluster. Local
 MODULES = {
     "up": "up",
     "down": "up",
+    "run": "run",
     "pull": "clone",
     "status": "status",
     **dict.fromkeys(("start", "stop", "kill", "pause", "resume", "logs"), "single_nodes"),
@@ -33,6 +36,7 @@ MODULES = {
     **dict.fromkeys(("add", "remove"), "add_remove"),
     "fault": "fault",
     "requests": "requests",
+    **dict.fromkeys(("leader", "coordinator"), "leaders"),
     **dict.fromkeys(("partition", "heal"), "partition"),
     **dict.fromkeys(("wait", "compact", "reset"), "for_tests"),
     "user": "user",

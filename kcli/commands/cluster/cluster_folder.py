@@ -1,4 +1,4 @@
-"""The options --dir, --config and NODE..., the cluster and nodes that they refer to, and the report after a change."""
+"""The shared options of the subcommands, the cluster and nodes that they refer to, and the report after a change."""
 
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -7,16 +7,38 @@ import click
 
 from kcli import server_files
 from kcli.client.connection import contexts
-from kcli.cluster import known_clusters, node_settings, status_text
+from kcli.cluster import container_node, known_clusters, node_settings, status_text
 from kcli.cluster import nodes as local
-from kcli.cluster.local_cluster import LocalCluster, default_path
+from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster, default_path
+from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.own_client import own_connection
-from kcli.command_line import completed_names, protection
+from kcli.command_line import completed_names, options, protection
+from kcli.command_line.seconds import Seconds
 from kcli.errors import Failure, Setup
 from kcli.report import Report
 
 Function = Callable[..., Any]
+
+controllers_option = click.option(
+    "--controllers",
+    type=options.INT,
+    metavar="N",
+    help="How many nodes that are only controllers. Default: none, the first three brokers are controllers, too.",
+)
+api_versions_option = click.option(
+    "--api-versions",
+    metavar="RELEASE",
+    help="Offer clients only the API versions of this release of Apache Kafka, such as 2.8.",
+)
+timeout_option = click.option(
+    "--timeout",
+    "timeout_s",
+    type=Seconds(min=0),
+    default=TIMEOUT_S,
+    metavar="S",
+    help=f"How long to wait. Default: {TIMEOUT_S:g} s.",
+)
 
 
 def dir_option(function: Function) -> Function:
@@ -25,7 +47,7 @@ def dir_option(function: Function) -> Function:
         "--dir",
         "path",
         metavar="DIR",
-        help="The cluster's folder. Default: $XDG_STATE_HOME/kcli-kafka/clusters/default.",
+        help=f"The cluster's folder. Default: ${DIR_VARIABLE}, or $XDG_STATE_HOME/kcli-kafka/clusters/default.",
     )(function)
 
 
@@ -49,6 +71,11 @@ def nodes_argument(function: Function) -> Function:
 def local_topics(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
     """Complete the name of a topic in the cluster of --dir."""
     return _local_names(ctx, incomplete, completed_names.topics)
+
+
+def local_partitions(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete a partition, such as orders-0, in the cluster of --dir."""
+    return _local_names(ctx, incomplete, completed_names.partitions)
 
 
 def local_groups(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
@@ -76,6 +103,12 @@ def existing_cluster(path: str | None) -> LocalCluster:
             f"Create one with: kcli cluster up{local.dir_option(cluster)}\n{other_target('')}".rstrip("\n"),
         )
     return cluster
+
+
+def cluster_under_test(path: str | None) -> LocalCluster:
+    """The same for commands that start and stop no node: in the container image, they also work on its server."""
+    is_default_missing = path is None and not cluster_at(None).folders()
+    return (is_default_missing and container_node.container_cluster()) or existing_cluster(path)
 
 
 def cluster_to_change(path: str | None) -> LocalCluster:

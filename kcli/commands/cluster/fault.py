@@ -11,7 +11,7 @@ from kcli.cluster.fault_text import CountedRule
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import Given
-from kcli.commands.cluster.cluster_folder import approve_change, dir_option, existing_cluster
+from kcli.commands.cluster.cluster_folder import approve_change, cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import SELECTION_OPTIONS, seconds_of, selection_options, split_requests
 from kcli.errors import Failure, Usage
 from kcli.report import Report
@@ -21,44 +21,61 @@ EXAMPLES = """
     kcli cluster fault --request Produce --topic orders --error NOT_ENOUGH_REPLICAS --times 3
     kcli cluster fault --request Fetch --client-id billing --delay 2s
     kcli cluster fault --request OffsetCommit --group billing --lose-response --times 1
+    kcli cluster fault --request Heartbeat --error UNKNOWN_MEMBER_ID --for-real --times 1
+    kcli cluster fault --request EndTxn --hold --times 1; kcli cluster wait --fault 1; kcli cluster fault --release
+    kcli cluster fault --request Fetch --topic orders --corrupt --times 1
     kcli cluster fault --random --seed 7
     kcli cluster fault --list
     kcli cluster fault --clear
 """
 RULE_OPTIONS = (
     *SELECTION_OPTIONS, "error", "after-work", "delay", "close-connection", "lose-response", "throttle", "random",
-    "times", "skip", "probability", "seed",
+    "for-real", "hold", "corrupt", "truncate", "stale", "times", "skip", "probability", "seed",
 )  # fmt: skip
 
 
 def check_options(given: Given) -> None:
-    for action in ("list", "clear"):
+    for action in ("list", "release", "clear"):
         for name in RULE_OPTIONS:
             if given.has(action) and given.has(name):
                 raise Usage(f"--{name} describes a new fault, and does not go with --{action}.")
-    if given.has("id") and not given.has("clear"):
-        raise Usage("--id goes with --clear")
+    if given.has("id") and not (given.has("clear") or given.has("release")):
+        raise Usage("--id goes with --clear or --release")
 
 
-@click.command(cls=argparse4j.Tool, check=check_options, exclusive=[("--list", "--clear")], examples=EXAMPLES)
+@click.command(
+    cls=argparse4j.Tool, check=check_options, exclusive=[("--list", "--release", "--clear")], examples=EXAMPLES
+)
 @selection_options
 @click.option("--error", metavar="NAME", help="Answer with this error, such as NOT_ENOUGH_REPLICAS, and do nothing.")
 @click.option("--after-work", is_flag=True, help="With --error: carry out the request all the same.")
+@click.option(
+    "--for-real",
+    is_flag=True,
+    help="With --error: cause its state, too. Remove the member, fence the producer, move the leader or coordinator.",
+)
+@click.option("--hold", is_flag=True, help="Do nothing with the request until --release, and then carry it out.")
 @click.option("--delay", metavar="DURATION", help="Hold back the response for this long, such as 2s.")
 @click.option("--close-connection", is_flag=True, help="Close the connection, and do nothing.")
 @click.option("--lose-response", is_flag=True, help="Carry out the request, then close the connection.")
 @click.option("--throttle", metavar="DURATION", help="Answer with this throttle time, as an exceeded quota does.")
+@click.option("--corrupt", is_flag=True, help="Flip a bit in the first batch of a Fetch response.")
+@click.option("--truncate", is_flag=True, help="Cut off the last batch of a Fetch response.")
+@click.option("--stale", is_flag=True, help="Let Metadata responses keep the leaders and epochs that they have now.")
 @click.option("--random", is_flag=True, help="A mix of faults that a correct application survives.")
 @click.option("--times", type=options.INT, metavar="N", help="Fire N times in the whole cluster. Default: always.")
 @click.option("--skip", type=options.INT, metavar="N", help="Let the first N selected requests pass.")
 @click.option("--probability", metavar="P", help="Fire for this share of requests, such as 0.1 or 10%.")
 @click.option("--seed", type=options.LONG, metavar="N", help="Repeat the choices of --probability or --random.")
 @click.option("--list", "listing", is_flag=True, help="List the faults, with how often each has fired.")
+@click.option("--release", is_flag=True, help="Carry out the requests that faults are holding, and hold no more.")
 @click.option("--clear", is_flag=True, help="Remove all faults.")
-@click.option("--id", "ids", type=options.INT, metavar="ID", multiple=True, help="With --clear: only this fault.")
+@click.option(
+    "--id", "ids", type=options.INT, metavar="ID", multiple=True, help="With --clear or --release: only this fault."
+)
 @dir_option
 @options.output
-def fault(path: str | None, listing: bool, clear: bool, ids: Sequence[int], **rule: Any) -> Report:
+def fault(path: str | None, listing: bool, release: bool, clear: bool, ids: Sequence[int], **rule: Any) -> Report:
     """Let chosen requests of clients fail, to see how an application copes. Without options, list the faults.
 
     A fault is in force on all nodes when this returns, and stays so through restarts, until --clear. In a request for
@@ -67,7 +84,9 @@ def fault(path: str | None, listing: bool, clear: bool, ids: Sequence[int], **ru
     --random mixes retriable errors, delays and lost responses, for a tenth of the requests of producers and consumers,
     and changes leaders and coordinators every few seconds. The nodes log what they did.
     """
-    cluster = existing_cluster(path)
+    cluster = cluster_under_test(path)
+    if release:
+        return _release(cluster, ids)
     if clear:
         return _clear(cluster, ids)
     if listing or not any(map(_is_given, rule.values())):
@@ -92,8 +111,10 @@ def _add(cluster: LocalCluster, given: Any) -> Report:
         text += f"No node runs. It takes effect after: kcli cluster up{folder_option}\n"
     if rule.random:
         text += f"Each node logs what it does: kcli cluster logs 0 -f{folder_option}\n"
+    if rule.effect.hold:
+        text += f"Release its requests with: kcli cluster fault --release{folder_option}\n"
     text += f"End it with: kcli cluster fault --clear{folder_option}\n"
-    return Report(text, _data([CountedRule(rule, 0)]))
+    return Report(text, _data([CountedRule(rule, 0)]), advice=fault_text.untrue_error_notice(rule, "--for-real"))
 
 
 def _probability(text: str | None) -> float | None:
@@ -105,12 +126,18 @@ def _probability(text: str | None) -> float | None:
         raise Usage(f"--probability: '{text}' is no number.", "Write it like 0.1 or 10%.") from None
 
 
+def _release(cluster: LocalCluster, ids: Sequence[int]) -> Report:
+    for rule in faults.rules_with_ids(cluster, ids):
+        if not rule.effect.hold:
+            advice = f"End it with: kcli cluster fault --clear --id {rule.id}{local.dir_option(cluster)}"
+            raise Failure(f"Fault {rule.id} holds no requests.", advice)
+    released = faults.release_rules(cluster, ids or None)
+    text = "".join(f"Released fault {rule.id}, which held {count_of(fired, 'request')}.\n" for rule, fired in released)
+    return Report(text or "No fault holds requests.\n", _data(released))
+
+
 def _clear(cluster: LocalCluster, ids: Sequence[int]) -> Report:
-    if ids and (unknown := set(ids) - {counted.rule.id for counted in faults.list_rules(cluster)}):
-        raise Failure(
-            f"There is no fault {min(unknown)}.", f"See: kcli cluster fault --list{local.dir_option(cluster)}"
-        )
-    removed = faults.remove_rules(cluster, ids or None)
+    removed = faults.remove_rules(cluster, [rule.id for rule in faults.rules_with_ids(cluster, ids)] or None)
     text = "".join(
         f"Removed fault {rule.id}, which fired {count_of(fired, 'time')}: {fault_text.rule_text(rule)}.\n"
         for rule, fired in removed

@@ -7,19 +7,18 @@ from typing import TYPE_CHECKING
 import click
 
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import PAUSED, RUNNING
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import ask
 from kcli.command_line.conventions import NOTHING_CHANGED
-from kcli.command_line.seconds import Seconds
 from kcli.commands.cluster import cluster_folder
 from kcli.commands.cluster.cluster_folder import (
-    cluster_to_change,
+    approve_change,
+    cluster_under_test,
     dir_option,
-    existing_cluster,
     local_groups,
     local_topics,
+    timeout_option,
 )
 from kcli.errors import Setup, Usage
 from kcli.manifests.option import manifest_option
@@ -41,17 +40,9 @@ WAIT_EXAMPLES = """
     kcli cluster wait --group billing --members 2
     kcli cluster wait --group billing --consumed
     kcli cluster wait --group billing --consumed --topic orders --timeout 2m
+    kcli cluster wait --fault 1
 """
 RESET_LOSSES = "all topics, groups, schemas, ACLs, quotas and dynamic settings"
-
-timeout_option = click.option(
-    "--timeout",
-    "timeout_s",
-    type=Seconds(min=0),
-    default=TIMEOUT_S,
-    metavar="S",
-    help=f"How long to wait. Default: {TIMEOUT_S:g} s.",
-)
 
 
 @click.command(cls=argparse4j.Tool, examples=COMPACT_EXAMPLES)
@@ -82,11 +73,12 @@ def compact(
     """
     from kcli.cluster import log_cleanup
 
-    cluster, topics = existing_cluster(path) if dry_run else cluster_to_change(path), [*dict.fromkeys(topics)]
+    cluster, topics = cluster_under_test(path), [*dict.fromkeys(topics)]
     policy = log_cleanup.DELETE_POLICY if retention else log_cleanup.COMPACT_POLICY
     if dry_run:
         log_cleanup.check_topics(cluster, topics, policy, timeout_s)
         return dry_runs.report(f"{'apply the retention of' if retention else 'compact'} {topic}" for topic in topics)
+    approve_change(cluster)
     text, rows = "", []
     for (topic, index), (start, end) in log_cleanup.clean_up(cluster, topics, policy, timeout_s).items():
         text += f"{topic}-{index} begins at offset {start}" if retention else f"{topic}-{index} is compacted"
@@ -113,9 +105,10 @@ def reset(
     """
     from kcli.cluster.resetting import reset_cluster
 
+    cluster = cluster_under_test(path)
     if dry_run:
-        return dry_runs.report(_planned_reset(existing_cluster(path), has_manifest=initial_manifest is not None))
-    cluster = cluster_to_change(path)
+        return dry_runs.report(_planned_reset(cluster, has_manifest=initial_manifest is not None))
+    approve_change(cluster)
     with cluster.locked():
         if not yes and sys.stdin.isatty() and not ask(f"Delete {RESET_LOSSES}?", where=cluster.path):
             raise Setup(NOTHING_CHANGED)
@@ -137,10 +130,16 @@ def _planned_reset(cluster: LocalCluster, *, has_manifest: bool) -> Iterator[str
         yield "apply the manifest"
 
 
-@click.command(cls=argparse4j.Tool, examples=WAIT_EXAMPLES)
-@click.option(
-    "--group", required=True, metavar="GROUP", shell_complete=local_groups, help="The consumer, share or streams group."
-)
+def check_wait_options(given: options.Given) -> None:
+    for name in ("group", "members", "consumed", "topic"):
+        if given.has("fault") and given.has(name):
+            raise Usage(f"--{name} is about a group, and does not go with --fault.")
+    if given.has("times") and not given.has("fault"):
+        raise Usage("--times goes with --fault")
+
+
+@click.command(cls=argparse4j.Tool, check=check_wait_options, examples=WAIT_EXAMPLES)
+@click.option("--group", metavar="GROUP", shell_complete=local_groups, help="The consumer, share or streams group.")
 @click.option(
     "--members",
     type=options.INT,
@@ -156,24 +155,37 @@ def _planned_reset(cluster: LocalCluster, *, has_manifest: bool) -> Iterator[str
     shell_complete=local_topics,
     help="With --consumed: a topic that it has to read; repeatable. Default: those of its offsets and its members.",
 )
+@click.option("--fault", "fault_id", type=options.INT, metavar="ID", help="Wait until this fault has fired.")
+@click.option("--times", type=options.INT, default=1, metavar="N", help="With --fault: at least N times. Default: 1.")
 @timeout_option
 @dir_option
 @options.output
 def wait(
-    group: str, members: int | None, consumed: bool, topics: Sequence[str], timeout_s: float, path: str | None
+    group: str | None,
+    members: int | None,
+    consumed: bool,
+    topics: Sequence[str],
+    fault_id: int | None,
+    times: int,
+    timeout_s: float,
+    path: str | None,
 ) -> Report:
-    """Wait until a group of the local cluster is stable, or has consumed all records.
+    """Wait until a group of the local cluster is stable or has consumed all records, or until a fault has fired.
 
-    With both --members and --consumed it waits for the members first. After the time-out it says what the state of the
-    group was, and exits with 1.
+    A group is stable when each partition of its topics has an owner. With both --members and --consumed it waits for
+    the members first. After the timeout it says what the state was, and exits with 1.
     """
+    if fault_id is not None:
+        return _wait_for_fault(cluster_under_test(path), fault_id, times, timeout_s)
     from kcli.groups import waiting
 
+    if group is None:
+        raise Usage("argument --group is required", "To wait for a fault instead: --fault ID")
     if not group:
         raise Usage("--group names no group.", "Is it a variable that is not set?")
     if topics and not consumed:
         raise Usage("--topic goes with --consumed")
-    cluster, text, member_count, rows = existing_cluster(path), "", None, None
+    cluster, text, member_count, rows = cluster_under_test(path), "", None, None
     if members is not None or not consumed:
         state = waiting.wait_for_group(cluster, group, members, timeout_s)
         member_count = len(state.client_ids)
@@ -183,3 +195,11 @@ def wait(
         rows = [{"topic": topic, "partition": index, "endOffset": end} for (topic, index), end in ends.items()]
         text += f"Group '{group}' has consumed all records of {count_of(len(ends), 'partition')}.\n"
     return Report(text, {"group": group, "members": member_count, "consumed": rows})
+
+
+def _wait_for_fault(cluster: LocalCluster, fault_id: int, times: int, timeout_s: float) -> Report:
+    from kcli.cluster import faults
+
+    (rule,) = faults.rules_with_ids(cluster, [fault_id])
+    fired = faults.wait_until_fired(cluster, rule, times, timeout_s)
+    return Report(f"Fault {fault_id} has fired {count_of(fired, 'time')}.\n", {"fault": fault_id, "fired": fired})

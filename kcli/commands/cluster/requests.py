@@ -9,12 +9,13 @@ from typing import Any
 
 import click
 
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
 from kcli.cluster import nodes as local
 from kcli.cluster.recorded_request import RecordedRequest
 from kcli.cluster.recording import Recording
 from kcli.command_line import argparse4j, options
 from kcli.command_line.printing import print_safely
-from kcli.commands.cluster.cluster_folder import dir_option, existing_cluster
+from kcli.commands.cluster.cluster_folder import cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
 from kcli.errors import FAILED, SUCCESS, Failure, Usage
 from kcli.report import printable_json
@@ -54,32 +55,43 @@ def requests(
     the response, and the fields of the request. The contents of records, passwords and tokens are never shown.
 
     Nodes record only while somebody watches, so earlier requests cannot be shown. Those between nodes are left out.
+    After Ctrl-C or SIGTERM, it prints all requests that have been answered until then, and ends.
     """
     if max_requests is not None and max_requests < 1:
         raise Usage("--max-requests must be at least 1.")
     duration_s = seconds_of("--duration", duration)
     if duration_s is None:
         duration_s = math.inf if follow or max_requests else DEFAULT_DURATION_S
-    cluster = existing_cluster(path)
+    cluster = cluster_under_test(path)
     if not any(folder.is_alive for folder in cluster.folders()):
         raise Failure("No node runs.", f"Start them with: kcli cluster up{local.dir_option(cluster)}")
-    with Recording(cluster, split_requests(request), **selection) as recording:
-        until = "until Ctrl-C" if duration_s == math.inf else f"for {duration_s:g} s (--follow: until Ctrl-C)"
-        click.echo(f"Watching the requests of clients {until}.", err=True)
-        count = 0
-        for recorded in islice(_watch(recording, duration_s), max_requests):
-            print_safely(str(recorded) if output == "text" else _json_line(recorded))
-            count += 1
+    until = "until Ctrl-C" if duration_s == math.inf else f"for {duration_s:g} s (--follow: until Ctrl-C)"
+    count, signals = 0, list[int]()
+    try:
+        with (
+            Recording(cluster, split_requests(request), **selection) as recording,
+            stop_on_signals(signals.append),
+            DeferredStop(wake=lambda: None),
+        ):
+            click.echo(f"Watching the requests of clients {until}.", err=True)
+            for recorded in islice(_watch(recording, duration_s, signals), max_requests):
+                print_safely(str(recorded) if output == "text" else _json_line(recorded))
+                count += 1
+    except Stopped as stop:
+        return stop.exit_code
     if not count:
         click.echo("No request was selected in that time.", err=True)
     return FAILED if recording.has_gaps else SUCCESS
 
 
-def _watch(recording: Recording, duration_s: float) -> Iterator[RecordedRequest]:
-    """The requests as they end. The first gap among them is reported."""
+def _watch(recording: Recording, duration_s: float, signals: Sequence[int]) -> Iterator[RecordedRequest]:
+    """The requests as they end, with one more look after the time is over or a signal has come.
+
+    The first gap among them is reported.
+    """
     deadline = time.monotonic() + duration_s
     while True:
-        is_over, had_gaps = time.monotonic() >= deadline, recording.has_gaps
+        is_over, had_gaps = bool(signals) or time.monotonic() >= deadline, recording.has_gaps
         recorded = recording.take()
         if recording.has_gaps and not had_gaps:
             click.echo("Some requests are missing: they came faster than they were shown. Select fewer.", err=True)

@@ -6,7 +6,7 @@ import click
 
 from kcli.brokers import overview as brokers
 from kcli.client import admin as admin_client
-from kcli.cluster import availability, fault_text, faults, known_clusters, node_settings, status_text
+from kcli.cluster import api_versions, availability, fault_text, faults, known_clusters, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.cluster_health import describe_quorum, describe_topics
 from kcli.cluster.local_cluster import LocalCluster
@@ -57,7 +57,7 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
         health.without_leader,
         sum(row.state not in (STOPPED, CRASHED) for row in rows),
     )
-    summary += other_target(bootstrap)
+    summary += other_target(bootstrap) + api_versions.status_line(cluster)
     if partition := cluster.partition_text():
         summary += f"network partition: {partition} (end it with: kcli cluster heal{local.dir_option(cluster)})\n"
     data, failures = status_text.status_data(rows, cluster.path, bootstrap, partition), list[str]()

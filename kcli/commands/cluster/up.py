@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from kcli.client.connection import contexts
+from kcli.cluster import api_versions as offered_versions
 from kcli.cluster import membership, node_settings, status_text
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
@@ -32,6 +33,7 @@ EXAMPLES = """
     kcli cluster up --brokers 4
     kcli cluster up --port 19092 --dir /tmp/other
     kcli cluster up --manifest kafka.yaml
+    kcli cluster up --api-versions 2.8
     kcli cluster up --from prod --topic orders --since -2h --group billing
     kcli clone prod -t orders --last 1000 --dir /tmp/clone
 """
@@ -46,12 +48,7 @@ USUAL_PORT = -1  # --schema-registry without a value
     metavar="N",
     help="How many brokers. Default: 1, or as many as --manifest needs. A cluster that has fewer gets more.",
 )
-@click.option(
-    "--controllers",
-    type=options.INT,
-    metavar="N",
-    help="How many nodes that are only controllers. Default: none, the first three brokers are controllers, too.",
-)
+@cluster_folder.controllers_option
 @click.option(
     "--port",
     type=options.INT,
@@ -92,6 +89,7 @@ USUAL_PORT = -1  # --schema-registry without a value
     help="Serve a schema registry: the first broker at PORT, the second at PORT+1 ... Default: "
     f"{node_settings.DEFAULT_REGISTRY_PORT}; 0: any free ports. An existing cluster must be down for it.",
 )
+@cluster_folder.api_versions_option
 @dir_option
 @cluster_folder.config_option
 @clone.clone_options
@@ -107,6 +105,7 @@ def up(
     advertised_host: str | None,
     secure: bool,
     registry_port: int | None,
+    api_versions: str | None,
     path: str | None,
     config: Sequence[str],
     clone_request: clone.Request | None,
@@ -118,6 +117,7 @@ def up(
     kcli cluster pull later copies what is new there.
     """
     cluster, settings = cluster_at(path), node_settings.parse_config(config)
+    release = None if api_versions is None else offered_versions.parse_release(api_versions)
     with cluster.locked():
         if clone_request:  # it is repeated after an interruption at any moment
             cluster.remove_unfinished()
@@ -131,12 +131,15 @@ def up(
             port, controller_port, host, advertised_host, _registry_port(cluster, registry_port, port)
         )
         if not is_new:
-            if clone_request or settings or (brokers or 0) > _count_brokers(cluster):
+            changes_release = api_versions is not None and release != offered_versions.offered_release(cluster)
+            if clone_request or settings or changes_release or (brokers or 0) > _count_brokers(cluster):
                 cluster_folder.approve_change(cluster)
             if secure and not local.read_node(cluster.folders()[0]).login:
                 raise Failure(
                     "--secure: the existing cluster is not secured.", "Create another one with --dir, or wipe this one."
                 )
+            if changes_release:
+                offered_versions.offer_release(cluster, release)
             _change(cluster, brokers, controllers, places, settings)
         else:
             free_port = local.port_allocator(host or node_settings.HOST)
@@ -145,6 +148,7 @@ def up(
             # Metrics need no password, so a secured cluster has them only if the user asks for them.
             metrics = {} if secure else {node_settings.METRICS: f"{node_settings.HOST}:0"}
             membership.create_cluster(cluster, nodes, metrics | settings, secure=secure)
+            offered_versions.offer_release(cluster, release)
         cloned = clone_request and clone.fill(cluster, clone_request, is_new=is_new)
         has_started = membership.start_on_free_ports(cluster) if port == 0 else local.start_nodes(cluster.folders())
         cluster.set_nodes_to_restart(())
@@ -166,6 +170,7 @@ def up(
         registry_urls=[*node_settings.registry_urls(nodes).values()],
         columns=terminal_columns(),
     )
+    text += offered_versions.status_line(cluster)
     if cloned:  # the commands that follow would otherwise go to the source, unnoticed
         text += cluster_folder.other_target(bootstrap)
     report = clone.report(cluster, cloned, text)

@@ -6,6 +6,7 @@ Each function returns an obstacle, which is a part of a sentence for the message
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, SHARE_TYPE, STABLE, Group
 from kcli.client.model.streams import StreamsGroup
 from kcli.errors import few_of
@@ -19,6 +20,7 @@ class GroupState(NamedTuple):
     topics              those that members are known to read
     repartition_topics  those of them that the members write themselves
     is_assigned         whether each member has got its part of the latest assignment
+    owned_partitions    those that members have been given
     """
 
     state: str
@@ -27,6 +29,9 @@ class GroupState(NamedTuple):
     is_assigned: bool
     is_share_group: bool = False
     repartition_topics: frozenset[str] = frozenset()
+    subscribed_topics: frozenset[str] = frozenset()
+    subscribed_regexes: frozenset[str] = frozenset()
+    owned_partitions: frozenset[TopicPartition] = frozenset()
 
 
 def state_of(group: Group | StreamsGroup) -> GroupState:
@@ -36,7 +41,15 @@ def state_of(group: Group | StreamsGroup) -> GroupState:
         return GroupState(group.state, client_ids, group.read, is_assigned, False, group.read - group.sources)
     topics = frozenset(topic for member in group.members for topic, _ in member.assignment)
     if group.type != SHARE_TYPE:
-        return GroupState(group.state, client_ids, topics, is_assigned)
+        return GroupState(
+            group.state,
+            client_ids,
+            topics,
+            is_assigned,
+            subscribed_topics=frozenset(topic for member in group.members for topic in member.subscribed_topics),
+            subscribed_regexes=frozenset(filter(None, (member.subscribed_regex for member in group.members))),
+            owned_partitions=frozenset(partition for member in group.members for partition in member.assignment),
+        )
     # A share group is stable from its first member on, while the state of its partitions is still being created.
     is_assigned = is_assigned and all(member.assignment for member in group.members)
     return GroupState(group.state, client_ids, topics, is_assigned, is_share_group=True)
@@ -51,6 +64,13 @@ def obstacle_to_stability(group: GroupState, members: int | None) -> str | None:
     if group.client_ids:
         obstacle += f" ({few_of(group.client_ids)})"
     return obstacle if group.state != STABLE or group.is_assigned else f"{obstacle}, but not assigned yet"
+
+
+def obstacle_in_assignment(group: GroupState, subscribed: Iterable[TopicPartition]) -> str | None:
+    """Which partitions have no owner. A cooperative group is stable even between the two rounds of its rebalance."""
+    unowned = [f"{topic}-{index}" for topic, index in subscribed if (topic, index) not in group.owned_partitions]
+    members = count_of(len(group.client_ids), "member")
+    return f"it is {group.state} with {members}, but no member owns {few_of(unowned)}" if unowned else None
 
 
 def first_unfinished(offset: int, finished: Iterable[tuple[int, int]]) -> int:

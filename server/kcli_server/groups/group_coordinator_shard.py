@@ -25,7 +25,7 @@ from kcli_protocol.messages.delete_groups import DeletableGroupResult
 from kcli_protocol.messages.describe_groups import DescribedGroup
 from kcli_protocol.messages.heartbeat import HeartbeatRequest, HeartbeatResponse
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupResponse
-from kcli_protocol.messages.leave_group import LeaveGroupRequest, LeaveGroupResponse, MemberResponse
+from kcli_protocol.messages.leave_group import LeaveGroupRequest, LeaveGroupResponse, MemberIdentity, MemberResponse
 from kcli_protocol.messages.list_groups import ListedGroup
 from kcli_protocol.messages.offset_commit import OffsetCommitRequest, OffsetCommitResponse
 from kcli_protocol.messages.offset_delete import OffsetDeleteRequest, OffsetDeleteResponse
@@ -40,8 +40,8 @@ from kcli_protocol.messages.streams_group_topology_description_update import (
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupResponse
 from kcli_protocol.messages.txn_offset_commit import TxnOffsetCommitRequest, TxnOffsetCommitResponse
 from kcli_server.groups import offset_requests
-from kcli_server.groups.classic.classic_group import ClassicGroup
-from kcli_server.groups.classic.classic_group_rebalance import join_error
+from kcli_server.groups.classic.classic_group import ClassicGroup, ClassicGroupState
+from kcli_server.groups.classic.classic_group_rebalance import ClassicGroupRebalance, join_error
 from kcli_server.groups.classic.classic_group_records import CLASSIC_GROUP_TYPES, GroupMetadataKey, GroupMetadataValue
 from kcli_server.groups.classic.classic_group_requests import JoinGroupCaller
 from kcli_server.groups.consumer import consumer_group_heartbeat, migration
@@ -55,6 +55,7 @@ from kcli_server.groups.group_settings import ConsumerSettings, GroupSettings, S
 from kcli_server.groups.incremental_sweep import IncrementalSweep
 from kcli_server.groups.modern_group import Topics
 from kcli_server.groups.modern_group_records import CONSUMER_TYPES, SHARE_TYPES, STREAMS_TYPES, EpochKey, GroupKey
+from kcli_server.groups.modern_group_update import SESSION
 from kcli_server.groups.offset_records import OFFSET_TYPES
 from kcli_server.groups.offset_store import OffsetStore, offset_tombstone
 from kcli_server.groups.reconciliation import JOIN_EPOCH
@@ -263,6 +264,24 @@ class GroupCoordinatorShard:
         for group in self.groups.values():
             group.on_topics_changed(names)
         return DecisionBuilder(now).build(None)
+
+    # changes that the fault rules of a local cluster cause
+
+    def evict_member(self, group_id: str, member_id: str, now: Now) -> Decision[object]:
+        """Remove a member of a group of any type, as if its session had expired. It need not exist."""
+        group = self.groups.get(group_id)
+        if isinstance(group, ClassicGroup):
+            # The session of a classic member does not expire while it waits in a rebalance.
+            return self.leave_group(LeaveGroupRequest(group_id, members=[MemberIdentity(member_id)]), now)
+        timer = share_group_heartbeat.SESSION if isinstance(group, ShareGroup) else SESSION
+        return self.on_timer((timer, group_id, member_id), now)
+
+    def begin_rebalance(self, group_id: str, now: Now) -> Decision[None]:
+        """Let the members of a classic group join again, unless they are doing that."""
+        decision, group = DecisionBuilder(now), self.groups.get(group_id)
+        if isinstance(group, ClassicGroup) and group.state in (ClassicGroupState.STABLE, ClassicGroupState.COMPLETING):
+            ClassicGroupRebalance(group, decision, self.settings).prepare()
+        return decision.build(None)
 
     # the classic protocol, which members of consumer groups may use, too
 

@@ -1,16 +1,22 @@
-"""A fault rule: which requests it selects, when it fires, and what it does to them."""
+"""A fault rule: which requests it selects, when it fires, and what it does to them. The file of a cluster's rules."""
 
-from collections.abc import Mapping
+import json
+from collections.abc import Collection, Mapping
 from hashlib import blake2b
-from typing import Any, NamedTuple, Self
+from typing import Any, NamedTuple, TypeVar
 
-from kcli_server.interception.selector import Selector
+from kcli_protocol.errors import ErrorCode
+from kcli_server.interception.selector import CLIENT_APIS, Selector
+from kcli_server.interception.true_errors import TRUE_ERRORS
 
 DRAW_BYTES = 6
+MAX_WAIT_MS = 3_600_000
+
+T = TypeVar("T", "Effect", "Rule", Selector, "RulesFile")
 
 
 class Effect(NamedTuple):
-    """What happens to a request. It has at most one of `error`, `close_connection` and `lose_response`.
+    """What happens to a request.
 
     error             the name of an error code, which the client gets
     after_work        the request is carried out in spite of the error
@@ -18,6 +24,9 @@ class Effect(NamedTuple):
     lose_response     the request is carried out, and then the connection is closed
     delay_ms          how long the response, or the end of the connection, is held back
     throttle_ms       the throttle time in the response, during which the connection is not read
+    for_real          the state that the error reports is caused first (`true_errors`)
+    hold              nothing is done with the request until the rule is released
+    corrupt, truncate, stale  the response is altered (`altered_responses`)
     """
 
     error: str | None = None
@@ -26,18 +35,39 @@ class Effect(NamedTuple):
     lose_response: bool = False
     delay_ms: int = 0
     throttle_ms: int = 0
+    for_real: bool = False
+    hold: bool = False
+    corrupt: bool = False
+    truncate: bool = False
+    stale: bool = False
 
     @property
     def is_failure(self) -> bool:
         return self.error is not None or self.close_connection or self.lose_response
 
+    @property
+    def alters_response(self) -> bool:
+        return self.corrupt or self.truncate or self.stale
+
+    @property
+    def possible_requests(self) -> Collection[str]:
+        """The requests on which it can have an effect."""
+        if self.alters_response:
+            return ("Metadata",) if self.stale else ("Fetch", "ShareFetch")
+        return TRUE_ERRORS[str(self.error)].requests if self.for_real else CLIENT_APIS
+
     def __str__(self) -> str:
+        error = f"{self.error}{' after the work' * self.after_work}{' for real' * self.for_real}"
         parts = {
+            "hold": self.hold,
             f"delay of {self.delay_ms / 1000:g} s": self.delay_ms,
-            f"{self.error} after the work" if self.after_work else str(self.error): self.error,
+            error: self.error,
             "closed connection": self.close_connection,
             "lost response": self.lose_response,
             f"throttle time of {self.throttle_ms / 1000:g} s": self.throttle_ms,
+            "corrupt batch": self.corrupt,
+            "truncated batch": self.truncate,
+            "stale leaders": self.stale,
         }
         return ", ".join(text for text, is_set in parts.items() if is_set)
 
@@ -45,9 +75,10 @@ class Effect(NamedTuple):
 class Rule(NamedTuple):
     """Of the selected requests, the first `skip` pass. Then the rule fires with its probability, at most `times` times.
 
-    random  instead of `effect`, each request gets one of `random_faults`, and leaders change
-    seed    decides which requests are hit, and the random effects
-    id      its number in the cluster; 0 until it is added
+    random    instead of `effect`, each request gets one of `random_faults`, and leaders change
+    seed      decides which requests are hit, and the random effects
+    id        its number in the cluster; 0 until it is added
+    released  it has let go of the requests that it held, and fires no more
     """
 
     selector: Selector
@@ -58,13 +89,63 @@ class Rule(NamedTuple):
     probability: float = 1.0
     seed: int = 0
     id: int = 0
+    released: bool = False
+
+
+class RulesFile(NamedTuple):
+    """The contents of `cluster_folder.RULES`.
+
+    last_id      the highest id that a rule has had
+    never_fired  a sentence for each of the newest rules that were removed before they had fired
+    """
+
+    last_id: int = 0
+    rules: tuple[Rule, ...] = ()
+    never_fired: tuple[str, ...] = ()
 
     @classmethod
-    def from_json(cls, data: Mapping[str, Any]) -> Self:
-        return cls(**{**data, "selector": Selector.from_json(data["selector"]), "effect": Effect(**data["effect"])})
+    def parse(cls, data: bytes) -> "RulesFile":
+        """Raises ValueError if a field is missing or unknown, or has a value that no rule can have."""
+        try:
+            document = json.loads(data)
+            rules = tuple(map(_parse_rule, document["rules"]))
+            never_fired = tuple(map(str, document.get("never_fired", ())))
+            return _checked(cls(document["last_id"], rules, never_fired))
+        except (KeyError, TypeError, RecursionError) as error:
+            raise ValueError(repr(error)) from error
 
-    def to_json(self) -> dict[str, Any]:
-        return self._asdict() | {"selector": self.selector._asdict(), "effect": self.effect._asdict()}
+    def text(self) -> str:
+        """Fields with their default value are left out, so that running nodes of an earlier release know the others."""
+        rules = [
+            _without_defaults(rule) | {"selector": rule.selector._asdict(), "effect": _without_defaults(rule.effect)}
+            for rule in self.rules
+        ]
+        return json.dumps(self._asdict() | {"rules": rules}, indent=2) + "\n"
+
+
+def _parse_rule(data: Mapping[str, Any]) -> Rule:
+    selector = _checked(Selector.from_json(data["selector"]))
+    effect = _checked(Effect(**data["effect"]))
+    rule = _checked(Rule(**{**data, "selector": selector, "effect": effect}))
+    if not {*effect.possible_requests} >= {*selector.requests} or effect.error not in (None, *ErrorCode.__members__):
+        raise ValueError(f"rule {rule.id} has an impossible request or error")
+    if max(effect.delay_ms, effect.throttle_ms) > MAX_WAIT_MS or not 0 < rule.probability <= 1:
+        raise ValueError(f"rule {rule.id} has a number that is out of range")
+    return rule
+
+
+def _checked(value: T) -> T:
+    """Raise ValueError if a field, other than a tuple of values, has another type than declared, or is negative."""
+    for name, declared in type(value).__annotations__.items():
+        field = getattr(value, name)
+        expected: Any = int | float if declared is float else getattr(declared, "__origin__", declared)
+        if not isinstance(field, expected) or (isinstance(field, int) and field < 0):
+            raise ValueError(f"{name} cannot be {field!r}")
+    return value
+
+
+def _without_defaults(value: Effect | Rule) -> dict[str, Any]:
+    return {name: field for name, field in value._asdict().items() if field != value._field_defaults.get(name)}
 
 
 def draw(seed: int, *occasion: object) -> float:

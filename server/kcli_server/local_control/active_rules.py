@@ -5,30 +5,31 @@ which a paused node could hold for ever. `model/cluster_folder` names the files.
 """
 
 import asyncio
-import json
-import logging
 import os
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack
 
 from kcli_server.interception import random_faults
-from kcli_server.interception.rules import Effect, Rule, draw
+from kcli_server.interception.rules import Effect, Rule, RulesFile, draw
+from kcli_server.metadata.image import Topic
 from kcli_server.model.cluster_folder import FIRED_COUNT, FIRED_SUFFIX, RULES, SKIP_SUFFIX, TIMES_SUFFIX
-
-log = logging.getLogger(__name__)
 
 
 class ActiveRule:
     """A rule, and how far it has counted.
 
-    fired_here  how often it has fired on this node
-    removed     is set when the rule ends
+    fired_here     how often it has fired on this node
+    removed        is set when the rule ends, or is released
+    has_warned     whether it has logged that it cannot make its error true
+    former_topics  for stale metadata: the topics when this node first knew the rule
     """
 
-    def __init__(self, rule: Rule, folder: str, node: int) -> None:
+    def __init__(self, rule: Rule, folder: str, node: int, topics: Mapping[str, Topic]) -> None:
         """Open the rule's files in `folder`, and go on where their counts are. Raises OSError."""
         self.rule, self.removed = rule, asyncio.Event()
+        self.has_warned = False
+        self.former_topics = topics if rule.effect.stale else {}
         self._position = node * FIRED_COUNT.size
         self._matches: Counter[str] = Counter()
         path = os.path.join(folder, str(rule.id))
@@ -43,7 +44,7 @@ class ActiveRule:
     @property
     def is_spent(self) -> bool:
         """Whether this node knows that the rule will not fire again."""
-        return self._times.is_reached
+        return self._times.is_reached or self.rule.released
 
     def fire(self, request: str) -> Effect | None:
         """Count a selected request of this name, and return what happens to it; None: nothing. Raises OSError."""
@@ -100,20 +101,21 @@ class ActiveRules:
     def __iter__(self) -> Iterator[ActiveRule]:
         return iter([active for active in self._rules.values() if not active.is_spent])
 
-    def reload(self) -> None:
-        """Begin and end rules as their file says. Raises OSError, and ValueError if it is damaged."""
+    def reload(self, topics: Mapping[str, Topic]) -> list[Rule]:
+        """Begin and end rules as their file says. Returns the new ones. Raises OSError; ValueError if it is damaged."""
         try:
-            with open(os.path.join(self._folder, RULES), encoding="utf-8") as file:
-                rules = [Rule.from_json(rule) for rule in json.load(file)["rules"]]
+            with open(os.path.join(self._folder, RULES), "rb") as file:
+                rules = RulesFile.parse(file.read()).rules
         except FileNotFoundError:
-            rules = []
-        except (KeyError, TypeError) as error:
-            raise ValueError(f"{RULES} is damaged: {error!r}") from error
+            rules = ()
+        except ValueError as error:
+            raise ValueError(f"{RULES} is damaged: {error}") from error
         for rule in self._rules.keys() - rules:
             self._rules.pop(rule).close()
-        for rule in rules:
-            if rule not in self._rules:
-                self._rules[rule] = ActiveRule(rule, self._folder, self._node)
+        new_rules = [rule for rule in rules if rule not in self._rules]
+        for rule in new_rules:
+            self._rules[rule] = ActiveRule(rule, self._folder, self._node, topics)
+        return new_rules
 
     def close(self) -> None:
         while self._rules:

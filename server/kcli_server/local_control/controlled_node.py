@@ -12,13 +12,14 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_server.local_control import log_cleanup, metadata_sync, partition_progress, resetting
+from kcli_server.interception import releases
+from kcli_server.local_control import leader_moves, log_cleanup, metadata_sync, partition_progress, resetting
 from kcli_server.local_control.command_channel import CommandChannel
 from kcli_server.local_control.interceptor import Interceptor
 from kcli_server.model import cluster_folder
-from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS, RELOAD
+from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS, FINISH_FAULTS, RELOAD
 from kcli_server.net.partitioned_network import PartitionedNetwork
-from kcli_server.node import Node
+from kcli_server.node import CannotStart, Node
 from kcli_server.ports import Network
 
 NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
@@ -31,6 +32,9 @@ NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
     cluster_folder.APPLY_RETENTION: log_cleanup.apply_retention,
     cluster_folder.END_OFFSETS: partition_progress.end_offsets,
     cluster_folder.FINISHED_OFFSETS: partition_progress.finished_offsets,
+    cluster_folder.DESCRIBE_LEADERS: leader_moves.describe_leaders,
+    cluster_folder.MOVE_LEADER: leader_moves.move_leader,
+    cluster_folder.CREATE_INTERNAL_TOPIC: leader_moves.create_internal_topic,
 }
 
 
@@ -48,7 +52,8 @@ class ControlledNode:
     def open(self, node: Node) -> None:
         """Read the files, and receive commands from now on."""
         self._node = node
-        self._interceptor = Interceptor(os.path.dirname(self._folder), node.broker)
+        cluster = os.path.dirname(self._folder)
+        self._interceptor = Interceptor(cluster, node.broker, _earlier_release(cluster))
         node.intercept_clients(self._interceptor.intercept)
         loop = asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGURG, self._channel.receive)
@@ -69,6 +74,9 @@ class ControlledNode:
         if name == RELOAD:
             self._reload()
             return None
+        if name == FINISH_FAULTS and self._interceptor is not None:
+            await self._interceptor.work.finish()
+            return None
         if name not in NODE_COMMANDS:
             raise Rejected(ErrorCode.INVALID_REQUEST, f"it runs a release of kcli without the command {name}")
         await self._is_ready.wait()
@@ -86,6 +94,15 @@ class ControlledNode:
             self._reload()
         except (OSError, ValueError) as error:
             logging.getLogger(__name__).warning("The faults of this cluster cannot be read: %s", error)
+
+
+def _earlier_release(cluster: str) -> str | None:
+    """The release whose API versions the cluster offers; None: it offers all. Raises CannotStart."""
+    path = os.path.join(cluster, cluster_folder.API_VERSIONS_RELEASE)
+    release = _read_text(path).strip()
+    if release and release not in releases.CHANGES:
+        raise CannotStart(f"{path} names no earlier release of Apache Kafka. Remove it, or use --api-versions.")
+    return release or None
 
 
 def _read_text(path: str) -> str:

@@ -62,6 +62,11 @@ class Exchange:
             return False
         return not selector.subject or any(map(selector.selects_subject, self.subjects))
 
+    @property
+    def frame(self) -> memoryview:
+        """A new copy of the frame, which a handler may change."""
+        return memoryview(bytearray(self._frame))
+
     def frame_with(self, request: Any) -> memoryview:
         """A frame with the same header, and another request."""
         body = wire.encode_request(self.api_key, self.version, request)

@@ -1,7 +1,8 @@
 """A request for which fault rules have fired: the part of it that is carried out, and what the client gets instead.
 
 All delays and throttle times apply. Each row can fail only once, so a rule does not count a request whose rows an
-older rule has failed already.
+older rule has failed already. The order is: hold the request, cause the state of an error, do the work, alter the
+response, delay it.
 """
 
 import asyncio
@@ -14,15 +15,21 @@ from typing import Any
 from kcli_protocol.error_response import response_of
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
+from kcli_protocol.messages.fetch import FetchResponse
 from kcli_protocol.messages.share_fetch import ShareFetchRequest, ShareFetchResponse
 from kcli_server.apis import FETCH, PRODUCE, SHARE_FETCH
 from kcli_server.broker.requests.share_acknowledgements import acknowledgements_of
+from kcli_server.handlers.fetch import FIRST_ID_VERSION
+from kcli_server.interception.altered_responses import alter
 from kcli_server.interception.injected_errors import METADATA, inject_error, is_not_selected, merge
 from kcli_server.interception.rules import Effect
 from kcli_server.interception.selector import Selector
 from kcli_server.interception.subjects import Subject, keep_rows, without_rows
+from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
+from kcli_server.local_control import state_changes
 from kcli_server.local_control.active_rules import ActiveRule
 from kcli_server.local_control.exchange import Exchange
+from kcli_server.local_control.fault_work import FaultWork
 from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, Service
 
 SHARE_ACKNOWLEDGE = 79
@@ -30,16 +37,24 @@ SHARE_ACKNOWLEDGE = 79
 SERVED_WITHOUT_ROWS = (METADATA, SHARE_ACKNOWLEDGE)
 # A rule that always fires would fill the log. One that is random has no other record of what it did.
 MAX_LOGGED, MAX_LOGGED_RANDOM = 100, 100_000
+NOT_COUNTED = "Fault %d cannot be counted, and does not fire: %s"
 
 log = logging.getLogger(__name__)
 
 
 class FaultyCall:
-    """Fire the rules with `try_rule`, the oldest first; then get the answer from `serve`."""
+    """Fire the rules with `try_rule`, the oldest first; then get the answer from `serve` or `serve_later`.
 
-    def __init__(self, exchange: Exchange) -> None:
+    holds  the request is served when all of these are set
+    """
+
+    def __init__(self, exchange: Exchange, work: FaultWork) -> None:
         """Begin with a request of which nothing fails. Raises Malformed."""
         self._exchange = exchange
+        self._work = work
+        self.holds: list[asyncio.Event] = []
+        self._state_changes: list[asyncio.Future[None]] = []
+        self._altering_rules: list[ActiveRule] = []
         # The request with the rows that have not failed, and with those that are carried out; None: there are none.
         self._intact: Any | None = exchange.full_request
         self._carried_out: Any | None = exchange.full_request
@@ -51,19 +66,31 @@ class FaultyCall:
         self._delays: list[tuple[ActiveRule, int]] = []
         self._throttle_ms = 0
 
+    @property
+    def is_postponed(self) -> bool:
+        return bool(self.holds or self._state_changes)
+
+    @property
+    def may_alter_response(self) -> bool:
+        return bool(self._altering_rules)
+
     def try_rule(self, active: ActiveRule) -> None:
         """Let a rule that selects the request count it, and fire if it is time to. Raises OSError."""
         exchange, rule = self._exchange, active.rule
+        if exchange.name not in rule.effect.possible_requests:
+            return
+        if rule.effect.alters_response:
+            self._altering_rules.append(active)
+            return
         if (rule.random or rule.effect.is_failure) and self._keep(self._intact, rule.selector.selects_subject) is None:
             return
-        effect = active.fire(exchange.name)
-        if effect is None:
+        changes = state_changes.plan(exchange, active) if rule.effect.for_real else []
+        if changes is None or (effect := self._fire(active)) is None:
             return
-        exchange.faults.append(rule.id)
-        if active.fired_here <= (MAX_LOGGED_RANDOM if rule.random else MAX_LOGGED):
-            log.info("Fault %d: %s of client %r: %s", rule.id, exchange.name, exchange.header.client_id, effect)
-        if effect.delay_ms:
-            self._delays.append((active, effect.delay_ms))
+        if effect.hold:
+            self.holds.append(active.removed)
+        if changes:
+            self._state_changes.append(self._work.change_state(rule.id, changes, self.holds))
         self._throttle_ms = max(self._throttle_ms, effect.throttle_ms)
         if effect.error is not None:
             self._add_error(rule.selector, ErrorCode[effect.error], effect)
@@ -73,34 +100,80 @@ class FaultyCall:
         if effect.is_failure and (effect.error is None or (exchange.api_key == PRODUCE and not exchange.request.acks)):
             self._close_reason = f"fault {rule.id} has fired for {exchange.name}: {effect}"
 
+    def _fire(self, active: ActiveRule) -> Effect | None:
+        """Let a rule count the request. If it fires, note that and its delay. Raises OSError."""
+        exchange, rule = self._exchange, active.rule
+        effect = active.fire(exchange.name)
+        if effect is None:
+            return None
+        exchange.faults.append(rule.id)
+        if active.fired_here <= (MAX_LOGGED_RANDOM if rule.random else MAX_LOGGED):
+            log.info("Fault %d: %s of client %r: %s", rule.id, exchange.name, exchange.header.client_id, effect)
+        if effect.delay_ms:
+            self._delays.append((active, effect.delay_ms))
+        return effect
+
     def _add_error(self, selector: Selector, code: ErrorCode, effect: Effect) -> None:
         exchange = self._exchange
+        is_carried_out = effect.after_work or (effect.for_real and TRUE_ERRORS[code.name].change is StateChange.APPEND)
         error = inject_error(exchange.api_key, exchange.version, self._intact, selector, code, exchange.topic_names)
         if error.is_whole:
-            self._intact, self._whole_error, self._is_served = None, error.response, effect.after_work
+            self._intact, self._whole_error, self._is_served = None, error.response, is_carried_out
             return
         self._row_errors.append(error.response)
         self._intact = self._keep(self._intact, is_not_selected(selector))
-        if not effect.after_work:
+        if not is_carried_out:
             self._carried_out = self._keep(self._carried_out, is_not_selected(selector))
 
     def _keep(self, request: Any | None, is_kept: Callable[[Subject], bool]) -> Any | None:
         exchange = self._exchange
         return None if request is None else keep_rows(exchange.request_struct, request, exchange.topic_names, is_kept)
 
-    def serve(self, service: Service, frame: memoryview, earlier: Collection[asyncio.Future[Bytes]]) -> Answer:
+    def serve(
+        self, service: Service, frame: memoryview, earlier: Collection[asyncio.Future[Bytes]]
+    ) -> Awaitable[Bytes | None]:
         """Let the service carry out what is left of the request. Raises Disconnect.
 
         earlier  the answers of this connection that still wait for replicas; it is not closed before they are sent
         """
-        exchange, answer = self._exchange, None
+        exchange = self._exchange
+        answer: Answer = None
         if exchange.api_key == PRODUCE:
             self._note_refused_batches()
-        if self._is_served and not self._row_errors:
+        if self._is_served and self._throttle_ms and exchange.api_key == FETCH:
+            answer = self._empty_fetch()
+        elif self._is_served and self._throttle_ms and exchange.api_key == SHARE_FETCH:
+            answer = service(exchange.frame_with(replace(self._remaining_share_fetch(exchange.request), max_records=0)))
+        elif self._is_served and not self._row_errors:
             answer = service(frame)
         elif self._is_served and (request := self._remaining_request()) is not None:
             answer = service(exchange.frame_with(request))
         return self._answer(answer, earlier)
+
+    async def serve_later(self, service: Service, earlier: Collection[asyncio.Future[Bytes]]) -> Bytes | None:
+        """The same for a request that is postponed."""
+        for hold in self.holds:
+            await hold.wait()
+        await asyncio.gather(*self._state_changes)
+        answer = self.serve(service, self._exchange.frame, earlier)
+        self._exchange.broker.staged_writes.flush()
+        return await answer
+
+    def _empty_fetch(self) -> Bytes:
+        """The response to a Fetch above its quota: it has no partitions, and its session continues (KIP-219)."""
+        exchange, broker = self._exchange, self._exchange.broker
+        try:
+            plan = broker.fetch_sessions.plan(
+                exchange.request,
+                by_id=exchange.version >= FIRST_ID_VERSION,
+                is_follower=False,
+                now_ms=broker.clock.now_ms(),
+                draw=broker.rng.below,
+            )
+            response = FetchResponse(session_id=broker.fetch_sessions.withhold(plan))
+        except Rejected as error:
+            response = FetchResponse(error_code=error.code)
+        return exchange.encode_response(response, self._throttle_ms)
 
     def _note_refused_batches(self) -> None:
         """Keep a later batch of an idempotent producer from overtaking one that is refused here."""
@@ -165,9 +238,9 @@ class FaultyCall:
         return pieces
 
     def _response(self, served: Bytes | None) -> Bytes | None:
-        """The response with the errors and the throttle time. Raises Disconnect."""
+        """The response with the errors, the alterations and the throttle time. Raises Disconnect."""
         exchange, response = self._exchange, self._whole_error
-        if response is None and not self._row_errors and not (served and self._throttle_ms):
+        if response is None and not self._row_errors and not (served and (self._throttle_ms or self._altering_rules)):
             return served
         if response is None:
             try:
@@ -180,7 +253,20 @@ class FaultyCall:
             if exchange.api_key == SHARE_FETCH:
                 _fail_acknowledgements(exchange.request, errors)
             response = merge(exchange.response_struct, response, errors)
+        for active in self._altering_rules:
+            response = self._altered(response, active)
         return exchange.encode_response(response, self._throttle_ms)
+
+    def _altered(self, response: Any, active: ActiveRule) -> Any:
+        # The rule may have ended while a Fetch waited for records.
+        if active.removed.is_set():
+            return response
+        altered = alter(response, active.rule, self._exchange.broker.image.topic_names, active.former_topics)
+        try:
+            return response if altered is None or self._fire(active) is None else altered
+        except OSError as error:
+            log.warning(NOT_COUNTED, active.rule.id, error.strerror)
+            return response
 
 
 def _share_partitions(request: ShareFetchRequest | None) -> frozenset[TopicIdPartition]:

@@ -8,22 +8,21 @@ import asyncio
 import logging
 import os
 from collections.abc import Awaitable
-from contextlib import suppress
 from functools import partial
 from typing import Protocol
 
-from kcli_protocol import api as wire
 from kcli_protocol.codec import Malformed
-from kcli_protocol.errors import Rejected
-from kcli_protocol.frames import RequestHeader, decode_request_header
 from kcli_server import apis
-from kcli_server.authentication import API_VERSIONS, LogIn
+from kcli_server.authentication import LogIn
 from kcli_server.broker.broker import Broker
+from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.dispatch import ClientSession
-from kcli_server.interception.selector import is_exempt
 from kcli_server.local_control.active_rules import ActiveRule, ActiveRules
+from kcli_server.local_control.client_requests import read_client_request
+from kcli_server.local_control.earlier_release import EarlierRelease
 from kcli_server.local_control.exchange import Exchange
-from kcli_server.local_control.faulty_call import FaultyCall
+from kcli_server.local_control.fault_work import FaultWork
+from kcli_server.local_control.faulty_call import NOT_COUNTED, FaultyCall
 from kcli_server.local_control.leader_changes import LeaderChanges
 from kcli_server.local_control.recordings import Recording, Recordings, record
 from kcli_server.model.cluster_folder import FAULTS, RECORDINGS
@@ -39,8 +38,11 @@ class Interceptor:
     stops_fast_paths   whether one of them has to see each Produce or Fetch of clients
     """
 
-    def __init__(self, folder: str, broker: Broker) -> None:
+    def __init__(self, folder: str, broker: Broker, release: str | None = None) -> None:
+        """`release` is an earlier one of Apache Kafka, whose API versions clients get."""
         self.broker = broker
+        self.work = FaultWork()
+        self._release = release
         self._all_rules = ActiveRules(os.path.join(folder, FAULTS), broker.node_id)
         self._all_recordings = Recordings(os.path.join(folder, RECORDINGS), broker.node_id, self.update)
         self._leader_changes = LeaderChanges(broker)
@@ -50,14 +52,26 @@ class Interceptor:
 
     def intercept(self, service: Service) -> Service:
         """The service that a new connection gets instead of this one."""
-        return InterceptedService(self, service) if isinstance(service, ClientSession | LogIn) else service
+        if not isinstance(service, ClientSession | LogIn):
+            return service
+        serve = service if self._release is None else EarlierRelease(self.broker, service, self._release)
+        return InterceptedService(self, service, serve)
 
     def reload(self) -> None:
         """Read the rules and recordings again. Raises OSError, and ValueError if a file is damaged."""
-        self._all_rules.reload()
+        new_rules = self._all_rules.reload(self.broker.image.topics)
         self._leader_changes.follow(self._all_rules)
         self.update()
+        if any(rule.effect.corrupt or rule.effect.truncate for rule in new_rules):
+            self._answer_waiting_fetches()
         self._all_recordings.reload()
+
+    def _answer_waiting_fetches(self) -> None:
+        """Consumers that wait for records send their Fetch again. Otherwise they would get the next batch intact."""
+        for partition in self.broker.replica_manager:
+            for fetch in list(partition.polls):
+                if isinstance(fetch, DelayedFetch) and not fetch.follows:
+                    fetch.expire()
 
     def update(self) -> None:
         """Take note of rules and recordings that have begun or ended."""
@@ -72,6 +86,7 @@ class Interceptor:
 
     def close(self) -> None:
         self._leader_changes.follow(())
+        self.work.cancel()
         self._all_rules.close()
         self._all_recordings.close()
         self.update()
@@ -80,8 +95,10 @@ class Interceptor:
 class InterceptedService:
     """The service of one connection."""
 
-    def __init__(self, interceptor: Interceptor, service: ClientSession | LogIn) -> None:
+    def __init__(self, interceptor: Interceptor, service: ClientSession | LogIn, serve: Service) -> None:
+        """`serve` is the service itself, or stands before it."""
         self._interceptor, self._service = interceptor, service
+        self._serve = serve
         self.reserve_turn = service.reserve_turn
         # Followers keep their fast paths.
         self._is_exempt = False
@@ -96,16 +113,19 @@ class InterceptedService:
         interceptor = self._interceptor
         exchange = self._exchange(frame) if interceptor.rules or interceptor.recordings else None
         if exchange is None:
-            return self._service(frame)
+            return self._serve(frame)
         try:
             recordings = [recording for recording in interceptor.recordings if exchange.is_selected(recording.selector)]
             call = self._fire_rules(exchange)
         except Malformed:
             # The service closes the connection, and logs why.
-            return self._service(frame)
+            return self._serve(frame)
         on_end = partial(record, exchange, recordings) if recordings else _ignore_end
+        if call is not None and call.is_postponed:
+            served = _observe(call.serve_later(self._serve, self._waiting_answers), on_end)
+            return interceptor.work.keep_request(served, call.holds)
         try:
-            answer = self._service(frame) if call is None else call.serve(self._service, frame, self._waiting_answers)
+            answer = self._serve(frame) if call is None else call.serve(self._serve, frame, self._waiting_answers)
         except Disconnect:
             on_end(None, is_closed=True)
             raise
@@ -118,44 +138,30 @@ class InterceptedService:
 
     def _exchange(self, frame: memoryview) -> Exchange | None:
         """None: the frame is no request that this node serves, or it is exempt."""
-        # After an old handshake, a frame has no header, and may begin with a password.
-        if isinstance(self._service, LogIn) and self._service.without_headers:
+        request = read_client_request(self._service, frame)
+        if request is None:
             return None
-        try:
-            header, body_at = decode_request_header(frame)
-        except Rejected:
+        self._is_exempt = request.is_exempt
+        route = apis.route(apis.BROKER, request.header.api_key, request.header.version)
+        if route is None or request.is_exempt:
             return None
-        route = apis.route(apis.BROKER, header.api_key, header.version)
-        if route is None:
-            return None
-        self._is_exempt = is_exempt(header.api_key, header.client_id, self._software_name(header, frame, body_at))
-        if self._is_exempt:
-            return None
-        return Exchange(self._interceptor.broker, self._service.client, route, header, bytes(frame), body_at)
-
-    def _software_name(self, header: RequestHeader, frame: memoryview, body_at: int) -> str:
-        """The name that the client gives in this request, or has given before."""
-        name = self._service.client.software_name
-        if header.api_key == API_VERSIONS:
-            # The service reports a request that cannot be decoded.
-            with suppress(Malformed):
-                name = wire.decode_request(API_VERSIONS, header.version, frame, body_at).client_software_name or name
-        return name
+        broker, client = self._interceptor.broker, self._service.client
+        return Exchange(broker, client, route, request.header, bytes(frame), request.body_at)
 
     def _fire_rules(self, exchange: Exchange) -> FaultyCall | None:
-        """None: no rule has fired. Raises Malformed."""
+        """None: no rule has fired, or waits for the response. Raises Malformed."""
         rules = [active for active in self._interceptor.rules if exchange.is_selected(active.rule.selector)]
         if not rules:
             return None
-        call = FaultyCall(exchange)
+        call = FaultyCall(exchange, self._interceptor.work)
         for active in rules:
             try:
                 call.try_rule(active)
             except OSError as error:
-                log.warning("Fault %d cannot be counted, and does not fire: %s", active.rule.id, error.strerror)
+                log.warning(NOT_COUNTED, active.rule.id, error.strerror)
         if any(active.is_spent for active in rules):
             self._interceptor.update()
-        return call if exchange.faults else None
+        return call if exchange.faults or call.may_alter_response else None
 
 
 class _OnEnd(Protocol):

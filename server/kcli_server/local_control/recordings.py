@@ -143,7 +143,7 @@ def record(exchange: Exchange, recordings: Sequence[Recording], response: Bytes 
         "version": exchange.version,
         "fields": fields,
         "error_rows": errors,
-        "outcome": ANSWERED if response else CONNECTION_CLOSED if is_closed else NO_RESPONSE_EXPECTED,
+        "outcome": _outcome(exchange, response, is_closed=is_closed),
         "faults": exchange.faults,
         "duration_ms": round(duration_ns / 1e6, 3),
     }
@@ -152,3 +152,10 @@ def record(exchange: Exchange, recordings: Sequence[Recording], response: Bytes 
         line = json.dumps(entry | {"fields": None, "error_rows": dict.fromkeys(errors, ())})
     for recording in recordings:
         recording.write(f"{line}\n".encode())
+
+
+def _outcome(exchange: Exchange, response: Bytes | None, *, is_closed: bool) -> str:
+    if response:
+        # A held request is carried out even if its client has given up.
+        return ANSWERED if exchange.client.connected else CONNECTION_CLOSED
+    return CONNECTION_CLOSED if is_closed else NO_RESPONSE_EXPECTED

@@ -17,9 +17,11 @@ from kcli_server.node import Node
 async def reset_metadata(node: Node, kept_users: Sequence[str], credentials: Sequence[Mapping[str, str]]) -> bool:
     """Remove all that clients have created. Returns False if this node is not the active controller.
 
-    credentials  the fields of UserScramCredentialRecord as text; bytes are hexadecimal
+    credentials  the fields of UserScramCredentialRecord as text; bytes are hexadecimal. Without any, the users are
+                 those with which the node was formatted
     """
-    records = [*map(_credential_record, credentials)]
+    formatted = [record for record in node.formatted_records if isinstance(record, UserScramCredentialRecord)]
+    records = [*map(_credential_record, credentials)] or formatted
     min_insync_replicas = str(node.config.number(MIN_INSYNC))
     try:
         is_done = False

@@ -14,11 +14,14 @@ COMMAND_SUFFIX, REPLY_SUFFIX, UNFINISHED_SUFFIX = ".command", ".reply", ".tmp"
 
 # The command that makes a node read again all files that control it.
 RELOAD = "reload"
-# The commands of `metadata_sync`, `resetting`, `log_cleanup` and `partition_progress` in `local_control`.
+# The command that waits for released requests, and for the changes that make errors true.
+FINISH_FAULTS = "finish-faults"
+# The commands of `metadata_sync`, `resetting`, `log_cleanup`, `partition_progress` and `leader_moves`.
 METADATA_OFFSET, CATCH_UP = "metadata-offset", "catch-up"
 RESET_METADATA, FINISH_RESET = "reset", "finish-reset"
 LED_PARTITIONS, COMPACT, APPLY_RETENTION = "led-partitions", "compact", "apply-retention"
 END_OFFSETS, FINISHED_OFFSETS = "end-offsets", "finished-offsets"
+DESCRIBE_LEADERS, MOVE_LEADER, CREATE_INTERNAL_TOPIC = "describe-leaders", "move-leader", "create-internal-topic"
 
 # The client id of `kcli cluster`, whose requests must work whatever the fault rules are.
 CONTROL_CLIENT_ID = "kcli-cluster"
@@ -28,6 +31,9 @@ CONTROL_CLIENT_ID = "kcli-cluster"
 FAULTS, RULES = "faults", "rules.json"
 SKIP_SUFFIX, TIMES_SUFFIX, FIRED_SUFFIX = ".skip", ".times", ".fired"
 FIRED_COUNT = Struct(">Q")
+
+# This file of a cluster has the earlier release of Apache Kafka whose API versions its nodes offer.
+API_VERSIONS_RELEASE = "api-versions"
 
 # The folder RECORDINGS of a cluster has a folder for each recording, with the file WATCHER and the nodes' segments.
 RECORDINGS, WATCHER = "recordings", "watcher.json"

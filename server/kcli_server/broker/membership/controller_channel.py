@@ -90,18 +90,25 @@ class ControllerChannel:
             connection.close()
 
     async def request(
-        self, api_key: int, message: Any, *, timeout_ms: int = RETRY_FOR_MS, answer_ms: int | None = None
+        self,
+        api_key: int,
+        message: Any,
+        *,
+        timeout_ms: int = RETRY_FOR_MS,
+        answer_ms: int | None = None,
+        local: Callable[[Any], Any] | None = None,
     ) -> Any:
         """Send a request to the active controller.
 
         timeout_ms  how long to retry, the answer included
         answer_ms   how long a controller may take to answer, even beyond `timeout_ms`
+        local       the handler of this node's controller, for an API that nodes do not usually send
         raises      Rejected: the controller's refusal, or NOT_CONTROLLER: none was active in time
         """
 
         async def attempt(left_ms: int) -> Any:
             if self._controller.active:
-                return await self._local[api_key](message)
+                return await (local or self._local[api_key])(message)
             response = await self._send(api_key, message, answer_ms or min(left_ms, ATTEMPT_MS))
             if response.error_code if hasattr(response, "error_code") else ErrorCode.NONE:
                 raise Rejected(_error_code(response.error_code), getattr(response, "error_message", None))

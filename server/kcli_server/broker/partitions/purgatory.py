@@ -81,6 +81,10 @@ class DelayedFetch:
     def wake(self) -> None:
         self._end(True)
 
+    def expire(self) -> None:
+        """End the wait as if its time were over."""
+        self._end(False)
+
     def call_when_done(self, callback: Callable[[], None]) -> None:
         """Call `callback` in the loop's next turn, so that one answer has all the data added in this turn."""
         self._future.add_done_callback(lambda _: callback())

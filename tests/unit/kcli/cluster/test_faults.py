@@ -1,12 +1,14 @@
 """The rules that users give: their spellings, those that are refused, and their files."""
 
+import asyncio
+import json
 import re
 
 import pytest
 from confluent_kafka import KafkaError
 
 from kcli.cluster import fault_plan, faults
-from kcli.cluster.fault_text import rule_text
+from kcli.cluster.fault_text import rule_text, untrue_error_notice
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
@@ -70,6 +72,17 @@ def test_each_error_can_be_given_by_its_name_in_librdkafka() -> None:
         ("Produce", {"delay": 1, "probability": 10}, "Write 10% as 0.1."),
         ("Produce", {"delay": 1, "seed": 7}, "A seed needs a probability"),
         ("Produce", {"random": True, "delay": 1}, "Random faults choose their own effects."),
+        (
+            "Produce",
+            {"corrupt": True},
+            "Produce requests cannot get this: corrupt batch. These can: Fetch, ShareFetch.",
+        ),
+        ("Fetch", {"corrupt": True, "truncate": True}, "can only be combined with a delay"),
+        ((), {"stale": True, "group": "g"}, "Metadata requests have no group."),
+        ("Produce", {"for_real": True, "delay": 1}, "Only an error can be for real."),
+        ("Produce", {"for_real": True, "error": "NOT_ENOUGH_REPLICAS"}, "NOT_ENOUGH_REPLICAS cannot be for real."),
+        ("Produce", {"for_real": True, "error": "UNKNOWN_MEMBER_ID"}, "Produce requests cannot get this"),
+        ("EndTxn", {"for_real": True, "error": "PRODUCER_FENCED", "after_work": True}, "the work would fail, too"),
         ("CreateTopics", {"random": True}, "There are no random faults for CreateTopics requests."),
     ],
 )
@@ -123,3 +136,86 @@ def test_only_the_counts_of_the_newest_removed_rules_are_kept(cluster, tmp_path)
         (tmp_path / "faults" / name).touch()
     faults.remove_rules(cluster)
     assert sorted(path.name for path in (tmp_path / "faults").iterdir()) == ["2.fired", "rules.json"]
+
+
+# As release 0.4.0 has written it.
+STORED_RULE = {
+    "selector": {
+        "requests": ["Produce"], "topic": "orders", "partition": None, "group": None, "transactional_id": None,
+        "client_id": None, "node": None,
+    },
+    "effect": {
+        "error": "NOT_ENOUGH_REPLICAS", "after_work": False, "close_connection": False, "lose_response": False,
+        "delay_ms": 500, "throttle_ms": 0,
+    },
+    "random": False, "times": 3, "skip": 0, "probability": 1.0, "seed": 0, "id": 2,
+}  # fmt: skip
+
+
+def store(tmp_path, rule, last_id=2):
+    (tmp_path / "faults").mkdir()
+    (tmp_path / "faults/rules.json").write_text(json.dumps({"last_id": last_id, "rules": [rule]}))
+
+
+def test_the_rules_of_the_former_release_load_and_are_stored_without_fields_that_its_nodes_lack(
+    cluster, tmp_path
+) -> None:
+    store(tmp_path, STORED_RULE)
+    faults.Fault(cluster, "Fetch", delay=1)
+    assert [rule_text(rule) for rule, _ in faults.list_rules(cluster)] == [
+        "delay of 0.5 s, NOT_ENOUGH_REPLICAS for Produce, topic orders (3 times)",
+        "delay of 1 s for Fetch (always)",
+    ]
+    for rule in json.loads((tmp_path / "faults/rules.json").read_text())["rules"]:
+        assert rule.keys() <= STORED_RULE.keys()
+        assert rule["effect"].keys() <= STORED_RULE["effect"].keys()
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"times": "x"},
+        {"skip": None},
+        {"id": -1},
+        {"probability": float("nan")},
+        {"effect": {"error": "OOPS"}},
+        {"effect": {"delay_ms": 10**400}},
+        {"effect": {"corrupt": True}},
+        {"effect": {"error": "CORRUPT_MESSAGE", "for_real": True}},
+        {"effect": []},
+        {"selector": {"requests": [["Produce"]]}},
+        {"selector": {"requests": [], "topic": 7}},
+    ],
+    ids=lambda change: str(change)[:40],
+)
+def test_a_rule_with_an_impossible_value_is_reported_as_damage_and_can_be_cleared(cluster, tmp_path, change) -> None:
+    store(tmp_path, STORED_RULE | change)
+    with pytest.raises(Failure, match="is damaged"):
+        faults.list_rules(cluster)
+    assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []
+
+
+def test_an_error_that_reports_a_state_gets_a_notice_unless_it_is_true(cluster) -> None:
+    def notice(**options):
+        return untrue_error_notice(faults.Fault(cluster, "Heartbeat", **options).rule, "--for-real")
+
+    assert notice(error="UNKNOWN_MEMBER_ID") == (
+        "Fault 1 only sends UNKNOWN_MEMBER_ID, and the state stays: the member stays in its group."
+        " To cause that state, too, add --for-real."
+    )
+    assert notice(error="UNKNOWN_MEMBER_ID", for_real=True) is notice(error="REQUEST_TIMED_OUT") is None
+
+
+def test_a_wait_that_cannot_end_fails_and_on_an_event_loop_it_says_what_to_do(cluster, capsys) -> None:
+    fault = faults.Fault(cluster, "EndTxn", hold=True, times=1)
+    with pytest.raises(Failure, match="at most 1 time"):
+        fault.wait(2)
+    with pytest.raises(Failure, match=r"^Fault 1 has not fired after 0 s: hold for EndTxn \(once\) has fired 0 times"):
+        fault.wait(timeout=0)
+
+    async def wait():
+        fault.wait(timeout=0.05)
+
+    with pytest.raises(Failure, match=r"await asyncio\.to_thread"):
+        asyncio.run(wait())
+    assert capsys.readouterr().err.count("blocks the running event loop") == 1

@@ -2,13 +2,14 @@
 
 import asyncio
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 
 from kcli.cluster.faults import Fault, remove_rules
 from kcli.cluster.local_cluster import LocalCluster
 from kcli_protocol import api
-from kcli_protocol.errors import ErrorCode
+from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.api_versions import ApiVersionsRequest
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
@@ -18,6 +19,8 @@ from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest,
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
 from kcli_protocol.messages.share_fetch import AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest
+from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
+from kcli_protocol.records import batch
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from kcli_server.interception.descriptions import describe_errors
@@ -45,6 +48,11 @@ async def errors(world, request, version=None):
 async def failures(world, count):
     """For some Produce requests in a row, "x" if it fails and "." if not."""
     return "".join(["x" if await errors(world, world.produce_request()) else "." for _ in range(count)])
+
+
+def records_of(response):
+    """The records of the first partition in a response to a Fetch."""
+    return bytes(response.responses[0].partitions[0].records or b"")
 
 
 async def seconds_for(response):
@@ -143,11 +151,120 @@ async def test_a_delay_holds_back_later_responses_too_and_ends_with_its_rule(tmp
 async def test_a_throttled_client_is_answered_at_once_and_then_not_read(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.produce(b"value")
-        world.fault("Fetch", throttle=2, times=1)
-        response = await world.send(world.fetch_request(("orders", 0)))
-        assert response.throttle_time_ms == 2000
-        assert b"value" in bytes(response.responses[0].partitions[0].records)
+        world.fault("Produce", throttle=2, times=1)
+        response = await world.send(world.produce_request())
+        assert (response.throttle_time_ms, world.end_offset()) == (2000, 2)
         assert await seconds_for(world.send(ListGroupsRequest())) == 2
+
+
+async def test_a_throttled_fetch_is_empty_and_its_session_continues(tmp_path) -> None:
+    """KIP-219."""
+    async with InterceptedNode(tmp_path) as world:
+        session_id = (await world.send(world.fetch_request(("orders", 0), session_epoch=0))).session_id
+        await world.produce(b"value")
+        world.fault("Fetch", throttle=2, times=2)
+        without_session = await world.send(world.fetch_request(("orders", 0)))
+        in_session = await world.send(world.fetch_request(session_id=session_id, session_epoch=1))
+        assert [(response.throttle_time_ms, len(response.responses)) for response in (without_session, in_session)] == [
+            (2000, 0)
+        ] * 2
+        assert b"value" in records_of(await world.send(world.fetch_request(session_id=session_id, session_epoch=2)))
+
+
+async def test_a_throttled_share_fetch_acquires_no_records(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        await world.produce(b"value")
+        await world.join()
+        world.fault("ShareFetch", throttle=2, times=1)
+        topics = [FetchTopic(world.topic_id("orders"), [FetchPartition(0)])]
+        results = []
+        for epoch in (0, 1):
+            response = await world.send(ShareFetchRequest("workers", "me", epoch, 500, 1, 1 << 20, 9, 9, topics=topics))
+            acquired = [records for topic in response.responses for records in topic.partitions[0].acquired_records]
+            results.append((response.throttle_time_ms, [records.delivery_count for records in acquired]))
+        assert results == [(2000, []), (0, [1])]
+
+
+async def test_a_held_request_does_nothing_until_it_is_released_and_later_ones_are_not_held(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        fault = world.fault("Produce", hold=True)
+        responses = [world.send(world.produce_request()) for _ in range(2)]
+        await asyncio.sleep(60)
+        assert (fault.fired, world.end_offset()) == (1, 0)
+        world.release(fault)
+        offsets = [(await response).responses[0].partition_responses[0].base_offset for response in responses]
+        assert (offsets, fault.fired) == ([0, 1], 1)
+
+
+async def test_a_held_request_is_carried_out_after_its_client_has_gone(tmp_path) -> None:
+    """KAFKA-17754: the client has sent it again, and has gone on."""
+    async with InterceptedNode(tmp_path) as world:
+        fault, recording = world.fault("Produce", hold=True, times=1), world.recording("Produce")
+        abandoned = world.send(world.produce_request())
+        await asyncio.sleep(1)
+        world.connection.close()
+        await asyncio.gather(abandoned, return_exceptions=True)
+        await world.connect()
+        assert (await failures(world, 1), world.end_offset()) == (".", 1)
+        world.clear(fault)
+        await world.interceptor.work.finish()
+        assert world.end_offset() == 2
+        assert [request.outcome for request in recording] == ["connection closed", "answered"]
+        recording.close()
+
+
+async def test_a_corrupt_batch_is_the_next_one_even_for_a_fetch_that_waits_already(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        request = world.fetch_request(("orders", 0), max_wait_ms=500, min_bytes=1)
+        waiting = world.send(replace(request, max_wait_ms=60_000))
+        await asyncio.sleep(1)
+        fault = world.fault("Fetch", topic="orders", corrupt=True, times=1)
+        assert await seconds_for(waiting) == 0
+        assert (records_of(await world.send(request)), fault.fired) == (b"", 0)
+        waiting = world.send(request)
+        await world.produce(b"value")
+        with pytest.raises(Rejected, match="CRC"):
+            batch.verify(records_of(await waiting))
+        assert batch.verify(records_of(await world.send(request))).count == 1
+
+
+async def test_only_the_last_batch_of_the_selected_partition_is_truncated(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        for _ in range(2):
+            await world.send(world.produce_request(("orders", 0), ("users", 0)))
+        request = world.fetch_request(("orders", 0), ("users", 0))
+        intact = records_of(await world.send(request))
+        world.fault(topic="orders", truncate=True)
+        response = await world.send(request)
+        assert intact.startswith(records_of(response))
+        assert len(intact) // 2 + batch.HEADER_SIZE <= len(records_of(response)) < len(intact)
+        assert len(response.responses[1].partitions[0].records) == len(intact)
+        assert await failures(world, 1) == "."
+
+
+async def test_an_error_after_the_append_is_true_with_the_batch_in_the_log(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        world.fault(error="NOT_ENOUGH_REPLICAS_AFTER_APPEND", for_real=True)
+        assert await errors(world, ListGroupsRequest()) == {}
+        assert (await failures(world, 1), world.end_offset()) == ("x", 1)
+
+
+async def test_an_error_that_cannot_be_true_is_not_sent(tmp_path, caplog) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        faults = [world.fault(error=error, for_real=True) for error in ("NOT_LEADER_OR_FOLLOWER", "PRODUCER_FENCED")]
+        assert (await failures(world, 2), [fault.fired for fault in faults]) == ("..", [0, 0])
+    assert [message for message in caplog.messages if "cannot be true" in message] == [
+        "Fault 1 does not fire, as its error cannot be true: orders-0 has no other replica in its ISR",
+        "Fault 2 does not fire, as its error cannot be true: the request has no transactional id",
+    ]
+
+
+async def test_an_unknown_member_of_a_share_group_is_removed(tmp_path) -> None:
+    async with InterceptedNode(tmp_path) as world:
+        await world.join()
+        world.fault(error="UNKNOWN_MEMBER_ID", for_real=True, times=1)
+        assert await errors(world, ShareGroupHeartbeatRequest("workers", "me", 1)) == {"UNKNOWN_MEMBER_ID": []}
+        assert not world.node.broker.group_coordinator.shard_for("workers").core.groups["workers"].members
 
 
 async def test_skip_and_times_count_on_after_a_restart_and_then_the_fast_paths_return(tmp_path) -> None:

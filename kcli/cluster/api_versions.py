@@ -1,0 +1,55 @@
+"""Let a local cluster offer its clients only the API versions of an earlier release of Apache Kafka."""
+
+import os
+from contextlib import suppress
+
+from kcli.cluster.atomic_files import reading, write_atomically, writing
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.nodes import dir_option
+from kcli.errors import Failure
+from kcli_server.model.cluster_folder import API_VERSIONS_RELEASE
+
+
+def parse_release(typed: object) -> str | None:
+    """The release of a version such as 2.8 or 2.8.1; None for the current one. Raises Failure."""
+    # Most clusters offer all versions, and do not need this.
+    from kcli_server.interception.releases import CURRENT, RELEASES
+
+    parts = str(typed).strip().removeprefix("v").split(".")
+    release = ".".join(parts[:2])
+    if release not in RELEASES or not all(part.isdigit() for part in parts):
+        raise Failure(
+            f"The API versions of the release '{typed}' are not known.", f"Choose one of: {', '.join(RELEASES)}."
+        )
+    return None if release == CURRENT else release
+
+
+def offered_release(cluster: LocalCluster) -> str | None:
+    """The earlier release that a cluster imitates; None if it offers all versions. Raises Failure."""
+    path = os.path.join(cluster.path, API_VERSIONS_RELEASE)
+    with suppress(FileNotFoundError), reading(path), open(path, encoding="utf-8", errors="replace") as file:
+        return file.read().strip() or None
+    return None
+
+
+def offer_release(cluster: LocalCluster, release: str | None) -> None:
+    """Choose the release for the next start, and all later ones. Raises Failure if nodes run with another one."""
+    if release == offered_release(cluster):
+        return
+    if running := next((folder for folder in cluster.folders() if folder.is_alive), None):
+        raise Failure(
+            f"Node {running.node} is {running.state().status}, and API versions can only change while all are down.",
+            f"First: kcli cluster down{dir_option(cluster)}",
+        )
+    path = os.path.join(cluster.path, API_VERSIONS_RELEASE)
+    if release is None:
+        with writing(path):
+            os.remove(path)
+    else:
+        write_atomically(path, f"{release}\n")
+
+
+def status_line(cluster: LocalCluster) -> str:
+    """A reminder of the limit; empty if there is none."""
+    release = offered_release(cluster)
+    return f"Clients get only the API versions of Apache Kafka {release}.\n" if release else ""

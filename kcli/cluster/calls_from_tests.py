@@ -1,0 +1,32 @@
+"""What the methods that tests call have in common: their timeouts, and the tracebacks of their failures."""
+
+import functools
+from collections.abc import Callable
+from typing import ParamSpec, TypeVar
+
+from kcli.errors import Failure
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+
+def fails_at_caller(method: Callable[P, R]) -> Callable[P, R]:
+    """Let the traceback of a Failure end at the line of the test, and show its advice."""
+
+    @functools.wraps(method)
+    def call(*arguments: P.args, **options: P.kwargs) -> R:
+        __tracebackhide__ = True
+        try:
+            return method(*arguments, **options)
+        except Failure as failure:
+            if failure.advice:
+                failure.add_note(failure.advice)
+            raise failure.with_traceback(None) from None
+
+    return call
+
+
+def checked_timeout(timeout: float) -> float:
+    if not isinstance(timeout, int | float) or not timeout >= 0:
+        raise Failure(f"The timeout must be a number of seconds from 0 on, not {timeout!r}.")
+    return timeout

@@ -1,0 +1,90 @@
+"""Lets `kcli cluster` control the node of a container, which `kcli server-start` starts with the user's own configs.
+
+The image has the directory CONTROL_DIRECTORY. Where that exists, a server gets a node's folder in it, and so follows
+fault rules and commands. The server.properties of that folder only describes the server, which never reads it.
+"""
+
+import os
+import socket
+import sys
+from collections.abc import Mapping
+
+from kcli.cluster import log_directories, node_settings
+from kcli.cluster.atomic_files import write_atomically
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.node_folder import NodeFolder
+from kcli.cluster.security_settings import PLAIN
+
+CONTROL_DIRECTORY = os.path.join(sys.prefix, "control")
+DEFAULT_LISTENERS, DEFAULT_LOG_DIR = "PLAINTEXT://:9092", "/tmp/kafka-logs"
+PROTOCOL_MAP = "listener.security.protocol.map"
+LOG_NOTE = "This node logs to the standard output of its container: see docker logs.\n"
+
+
+def container_cluster() -> LocalCluster | None:
+    """The cluster of the servers that were started in this container; None if there are none, or no container."""
+    cluster = LocalCluster(CONTROL_DIRECTORY)
+    return cluster if cluster.folders() else None
+
+
+def create_folder(settings: Mapping[str, str]) -> NodeFolder | None:
+    """The folder for a server that is about to start. Raises Failure.
+
+    Returns None outside the image, and for configs that the server itself will reject.
+    """
+    if not os.path.isdir(CONTROL_DIRECTORY):
+        return None
+    try:
+        description = describe(settings)
+    except (KeyError, ValueError, StopIteration):
+        return None
+    cluster = LocalCluster(CONTROL_DIRECTORY)
+    cluster.delete_folders([folder for folder in cluster.folders() if not folder.is_alive])
+    folder = cluster.folder(int(description["node.id"]))
+    if folder.is_alive:
+        return None
+    folder.write_settings(description)
+    write_atomically(folder.log, LOG_NOTE)
+    folder.open_channel()
+    cluster.create_control_folders()
+    return folder
+
+
+def describe(settings: Mapping[str, str]) -> dict[str, str]:
+    """A server's configs in the form of a local node, with the one listener that `kcli cluster` is to use.
+
+    That is one without TLS and authentication if there is any, and preferably the one that brokers use.
+    """
+    roles = [role.strip() for role in settings["process.roles"].split(",")]
+    directories = log_directories.log_dirs(settings) or [DEFAULT_LOG_DIR]
+    description = {
+        "process.roles": ",".join(roles),
+        "node.id": str(int(settings.get("node.id") or settings["broker.id"])),
+        "log.dirs": ",".join(map(os.path.abspath, directories)),
+    }
+    listeners = _listeners(settings.get("listeners") or DEFAULT_LISTENERS)
+    if node_settings.BROKER not in roles:
+        host, port = next(iter(listeners.values()))
+        return description | {"listeners": node_settings.listener("CONTROLLER", host, port)}
+    of_controllers = _without_blanks(settings.get("controller.listener.names", "")).upper().split(",")
+    pairs = (pair.partition(":") for pair in _without_blanks(settings.get(PROTOCOL_MAP, "")).upper().split(","))
+    protocols = {name: name for name in listeners} | {name: protocol for name, _, protocol in pairs}
+    of_brokers = settings.get("inter.broker.listener.name", PLAIN).strip().upper()
+    name = min(
+        (name for name in listeners if name not in of_controllers),
+        key=lambda name: (protocols[name] != PLAIN, name != of_brokers),
+    )
+    advertised_host, advertised_port = _listeners(settings.get("advertised.listeners", "")).get(name, listeners[name])
+    return description | {
+        "listeners": node_settings.listener(PLAIN, *listeners[name]),
+        "advertised.listeners": node_settings.listener(PLAIN, advertised_host or socket.getfqdn(), advertised_port),
+        PROTOCOL_MAP: f"{PLAIN}:{protocols[name]}",
+    }
+
+
+def _listeners(text: str) -> dict[str, tuple[str, int]]:
+    return {name.upper(): address for name, address in node_settings.parse_listeners(_without_blanks(text)).items()}
+
+
+def _without_blanks(text: str) -> str:
+    return "".join(text.split())

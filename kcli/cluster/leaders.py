@@ -1,0 +1,137 @@
+"""Find and move the leader of a partition, or the coordinator of a group or transactional id, in a local cluster.
+
+A coordinator is the leader of a partition of an internal topic. `local_control/leader_moves` is the nodes' part.
+"""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.metadata_sync import REPLY_S, sync_unless_partitioned
+from kcli.cluster.node_commands import TIMEOUT_S, send_command
+from kcli.cluster.node_folder import RUNNING
+from kcli.cluster.nodes import dir_option
+from kcli.cluster.own_client import not_running
+from kcli.errors import Failure
+from kcli.text import spelling
+from kcli_protocol.hashing import partition_for
+from kcli_protocol.ids import NO_LEADER, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from kcli_server.model.cluster_folder import CREATE_INTERNAL_TOPIC, DESCRIBE_LEADERS, MOVE_LEADER
+
+
+class _TopicView(NamedTuple):
+    """A topic in the metadata of a node. It has no partitions if it does not exist.
+
+    partitions  the leader and the replicas of each
+    brokers     for each registered broker, whether it can lead
+    """
+
+    offset: int
+    node: int
+    partitions: list[tuple[int, list[int]]]
+    brokers: list[tuple[int, bool]]
+
+
+def leader(cluster: LocalCluster, topic: str, partition: int) -> int | None:
+    """The leader of a partition; None if it has none. Raises Failure."""
+    node, _ = _partition(_describe(cluster, topic), topic, partition)
+    return None if node == NO_LEADER else node
+
+
+def move_leader(cluster: LocalCluster, topic: str, partition: int, to: int, timeout_s: float = TIMEOUT_S) -> None:
+    """Make one of its replicas the leader of a partition, and wait until all nodes know that. Raises Failure."""
+    view = _describe(cluster, topic)
+    _, replicas = _partition(view, topic, partition)
+    _check_broker(cluster, view, to)
+    if to not in replicas:
+        raise Failure(
+            f"Broker {to} has no replica of {topic}-{partition}: its replicas are {', '.join(map(str, replicas))}.",
+            "Choose one of them, or move a replica there first: kcli reassign --help",
+        )
+    _move(cluster, view, topic, partition, to, timeout_s)
+
+
+class Coordinated(NamedTuple):
+    """A group or a transactional id, which need not exist yet."""
+
+    group: str | None
+    transactional_id: str | None
+
+    def __str__(self) -> str:
+        return f"transactional id '{self.transactional_id}'" if self.group is None else f"group '{self.group}'"
+
+
+def coordinator(
+    cluster: LocalCluster, subject: Coordinated, approve_creation: Callable[[], None] = lambda: None
+) -> int | None:
+    """The coordinator; None if there is none. Raises Failure.
+
+    approve_creation  is called before the internal topic is created, which the first client would do otherwise
+    """
+    view, _, partition = _coordinator_partition(cluster, subject, approve_creation, TIMEOUT_S)
+    node, _ = view.partitions[partition]
+    return None if node == NO_LEADER else node
+
+
+def move_coordinator(cluster: LocalCluster, subject: Coordinated, to: int, timeout_s: float = TIMEOUT_S) -> None:
+    """Make any broker the coordinator. If it lacks a replica of the internal partition, it gets one. Raises Failure."""
+    view, topic, partition = _coordinator_partition(cluster, subject, lambda: None, timeout_s)
+    _check_broker(cluster, view, to)
+    _move(cluster, view, topic, partition, to, timeout_s)
+
+
+def _coordinator_partition(
+    cluster: LocalCluster, subject: Coordinated, approve_creation: Callable[[], None], timeout_s: float
+) -> tuple[_TopicView, str, int]:
+    keys = [key for key in subject if key is not None]
+    if len(keys) != 1:
+        raise Failure("A coordinator is that of either a group or a transactional id: specify exactly one of them.")
+    topic = TRANSACTIONS_TOPIC if subject.group is None else OFFSETS_TOPIC
+    if not (isinstance(keys[0], str) and keys[0] and spelling.is_text(keys[0])):
+        raise Failure(f"There can be no {subject}.", "Is it a variable that is not set?")
+    view = _describe(cluster, topic)
+    if not view.partitions:
+        approve_creation()
+        _send(cluster, view, CREATE_INTERNAL_TOPIC, {"topic": topic}, timeout_s)
+        view = _describe(cluster, topic)
+    return view, topic, partition_for(keys[0], len(view.partitions))
+
+
+def _describe(cluster: LocalCluster, topic: str) -> _TopicView:
+    """The view of the node that has the latest metadata."""
+    replies = send_command(cluster.folders(), DESCRIBE_LEADERS, {"topic": topic})
+    if not replies:
+        raise not_running(cluster)
+    return max(_TopicView(node=node, **reply) for node, reply in replies.items())
+
+
+def _partition(view: _TopicView, topic: str, partition: int) -> tuple[int, list[int]]:
+    if not view.partitions:
+        raise Failure(f"There is no topic {topic!r}.", "Create it first: kcli topics create --help")
+    if isinstance(partition, bool) or partition not in range(len(view.partitions)):
+        raise Failure(f"Topic {topic!r} has no partition {partition!r}: its last one is {len(view.partitions) - 1}.")
+    return view.partitions[partition]
+
+
+def _check_broker(cluster: LocalCluster, view: _TopicView, node: int) -> None:
+    can_lead = dict(view.brokers)
+    if type(node) is not int or node not in can_lead:
+        raise Failure(f"The cluster has no broker {node!r}: it has {', '.join(map(str, can_lead))}.")
+    # The controller notices a broker that was killed or paused only after its session timeout.
+    status = next((folder.state().status for folder in cluster.folders() if folder.node == node), RUNNING)
+    if status != RUNNING or not can_lead[node]:
+        raise Failure(
+            f"Broker {node} cannot lead: it is {'fenced' if status == RUNNING else status}.",
+            f"See: kcli cluster status{dir_option(cluster)}",
+        )
+
+
+def _move(cluster: LocalCluster, view: _TopicView, topic: str, partition: int, to: int, timeout_s: float) -> None:
+    _send(cluster, view, MOVE_LEADER, {"topic": topic, "partition": partition, "to": to}, timeout_s)
+    sync_unless_partitioned(cluster, timeout_s)
+
+
+def _send(cluster: LocalCluster, view: _TopicView, name: str, arguments: dict[str, object], timeout_s: float) -> None:
+    folder = cluster.folder(view.node)
+    if not send_command([folder], name, arguments | {"timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S):
+        raise Failure(f"Node {view.node} is {folder.state().status}, and has not finished this.", "Try again.")

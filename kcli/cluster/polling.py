@@ -1,0 +1,59 @@
+"""Repeat a check of a local cluster until it succeeds. At the timeout, say what was in the way."""
+
+import sys
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+from kcli.command_line.printing import print_safely
+from kcli.command_line.progress import ProgressLine
+from kcli.errors import Failure, Refused, Unreachable
+
+V = TypeVar("V")
+
+FIRST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
+BLOCKED_LOOP = (
+    "This wait blocks the running event loop, and any client that is one of its tasks."
+    " Call it in a thread instead: await asyncio.to_thread(wait, ...)"
+)
+
+
+class Obstacle(Exception):
+    """The wait is not over; the text says what the state is."""
+
+
+def poll(check: Callable[[], V], problem: str, timeout_s: float, advice: str) -> V:
+    """Repeat a check until it returns. Errors of the cluster are obstacles, too: a node may just have been killed.
+
+    advice  for a timeout after an Obstacle
+    """
+    deadline, pause_s = time.monotonic() + timeout_s, FIRST_POLL_S
+    # This is no reason to fail at once: the client may run in another thread or process.
+    blocks_loop = _has_running_loop()
+    with ProgressLine() as progress:
+        while True:
+            try:
+                return check()
+            except (Obstacle, Refused, Unreachable) as error:
+                if time.monotonic() >= deadline:
+                    message = f"{problem} after {timeout_s:g} s: {str(error).rstrip('.')}."
+                    if blocks_loop:
+                        raise Failure(f"{message}\n{BLOCKED_LOOP}") from None
+                    raise Failure(message, advice if isinstance(error, Obstacle) else error.advice) from None
+                if progress.is_due():
+                    progress.show(f"{problem}: {error}")
+            if blocks_loop and pause_s == FIRST_POLL_S:
+                print_safely(BLOCKED_LOOP, err=True)
+            time.sleep(pause_s)
+            pause_s = min(2 * pause_s, LONGEST_POLL_S)
+
+
+def _has_running_loop() -> bool:
+    # Commands do not import asyncio, which is slow.
+    if (asyncio := sys.modules.get("asyncio")) is None:
+        return False
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True

@@ -1,0 +1,80 @@
+"""kcli cluster leader, coordinator: which broker has this role in a local cluster; move it to another one."""
+
+from functools import partial
+
+import click
+
+from kcli.cluster import leaders
+from kcli.command_line import argparse4j, options
+from kcli.commands.cluster.cluster_folder import (
+    approve_change,
+    cluster_under_test,
+    dir_option,
+    local_groups,
+    local_partitions,
+    timeout_option,
+)
+from kcli.errors import Usage
+from kcli.report import Report, printable
+
+LEADER_EXAMPLES = """
+    kcli cluster leader orders-0
+    kcli cluster leader orders-0 --to 2
+"""
+COORDINATOR_EXAMPLES = """
+    kcli cluster coordinator --group billing
+    kcli cluster coordinator --group billing --to 1
+    kcli cluster coordinator --transactional-id payments --to 2
+"""
+
+MAX_DIGITS = 10
+
+to_option = click.option("--to", type=options.INT, metavar="NODE", help="Move it to this broker.")
+
+
+@click.command(cls=argparse4j.Tool, examples=LEADER_EXAMPLES)
+@click.argument("name", metavar="TOPIC-PARTITION", shell_complete=local_partitions)
+@to_option
+@timeout_option
+@dir_option
+@options.output
+def leader(name: str, to: int | None, timeout_s: float, path: str | None) -> Report:
+    """Show which broker leads a partition of the local cluster, or make another of its replicas the leader.
+
+    A move returns when all nodes know the new leader. That broker becomes the preferred leader, so it stays.
+    """
+    topic, _, number = name.rpartition("-")
+    if not (topic and number.isascii() and number.isdigit() and len(number) <= MAX_DIGITS):
+        raise Usage(f"'{name}' is not a partition.", "Write the topic and the number, like orders-0.")
+    cluster, partition = cluster_under_test(path), int(number)
+    if to is not None:
+        approve_change(cluster)
+        leaders.move_leader(cluster, topic, partition, to, timeout_s)
+    node = leaders.leader(cluster, topic, partition)
+    text = f"{name} has no leader.\n" if node is None else f"Broker {node} leads {name}.\n"
+    return Report(text, {"topic": topic, "partition": partition, "leader": node})
+
+
+@click.command(cls=argparse4j.Tool, exclusive=[("--group", "--transactional-id")], examples=COORDINATOR_EXAMPLES)
+@click.option("--group", metavar="GROUP", shell_complete=local_groups, help="The consumer, share or streams group.")
+@click.option("--transactional-id", metavar="ID", help="The transactional id.")
+@to_option
+@timeout_option
+@dir_option
+@options.output
+def coordinator(
+    group: str | None, transactional_id: str | None, to: int | None, timeout_s: float, path: str | None
+) -> Report:
+    """Show the coordinator of a group or a transactional id in the local cluster, or move it to another broker.
+
+    The group or id need not exist yet. All others in the same partition of the internal topic move with it.
+    """
+    if group is None and transactional_id is None:
+        raise Usage("one of the arguments --group --transactional-id is required")
+    cluster, subject = cluster_under_test(path), leaders.Coordinated(group, transactional_id)
+    if to is not None:
+        approve_change(cluster)
+        leaders.move_coordinator(cluster, subject, to, timeout_s)
+    node = leaders.coordinator(cluster, subject, approve_creation=partial(approve_change, cluster))
+    text = f"The {subject} has no coordinator." if node is None else f"Broker {node} coordinates the {subject}."
+    return Report(f"{printable(text)}\n", {"group": group, "transactionalId": transactional_id, "coordinator": node})

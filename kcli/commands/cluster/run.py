@@ -1,0 +1,185 @@
+"""kcli cluster run: a cluster for as long as a command runs. It is the fixture of pytest, for any language."""
+
+import os
+import secrets
+import shutil
+import signal
+import subprocess
+import tempfile
+from collections.abc import Mapping, Sequence
+from contextlib import ExitStack, closing, suppress
+from types import FrameType
+from typing import NamedTuple
+
+import click
+
+from kcli.client.connection import contexts
+from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.cluster import faults, guard, node_settings, processes
+from kcli.cluster.failure_report import FailureReport
+from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster
+from kcli.command_line import argparse4j, options
+from kcli.command_line.printing import print_safely
+from kcli.commands.cluster import cluster_folder
+from kcli.errors import SUCCESS, Failure, Usage
+from kcli.testing import Cluster
+
+BOOTSTRAP_VARIABLE, REGISTRY_VARIABLE = "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"
+EXAMPLES = """
+    kcli cluster run -- mvn test
+    kcli cluster run --brokers 3 --manifest kafka.yaml -- go test ./...
+    kcli cluster run --api-versions 2.8 -- npm test
+"""
+# The exit codes of shells.
+NOT_EXECUTABLE, NOT_FOUND, AFTER_SIGNAL = 126, 127, 128
+FROM_KEYBOARD = signal.SIGINT, signal.SIGQUIT
+PASSED_ON = (*FROM_KEYBOARD, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
+STDIN = 0
+
+
+class ClusterOptions(NamedTuple):
+    brokers: int | None
+    controllers: int | None
+    manifest: tuple[str, ...]
+    config: Sequence[str]
+    secure: bool
+    schema_registry: bool
+    api_versions: str | None
+
+
+@click.command(cls=argparse4j.Tool, examples=EXAMPLES)
+@click.argument("command", metavar="-- COMMAND...", nargs=-1)
+@click.option(
+    "--brokers", type=options.INT, metavar="N", help="How many brokers. Default: 1, or as many as --manifest needs."
+)
+@cluster_folder.controllers_option
+@click.option("--manifest", metavar="FILE", multiple=True, help="Apply this manifest first; repeatable.")
+@cluster_folder.config_option
+@click.option(
+    "--secure",
+    is_flag=True,
+    help=f"With TLS, authentication and an authorizer. Clients use ${DIR_VARIABLE}/admin.properties.",
+)
+@click.option("--schema-registry", is_flag=True, help=f"Serve a schema registry, at ${REGISTRY_VARIABLE}.")
+@cluster_folder.api_versions_option
+@click.option(
+    "--dir", "path", metavar="DIR", help="Create the cluster here, and keep its files. Default: a temporary directory."
+)
+@options.gathered(cluster_options=ClusterOptions)
+def run(command: Sequence[str], path: str | None, cluster_options: ClusterOptions) -> int:
+    """Start a new cluster on free ports, run a command such as your tests, and remove the cluster.
+
+    The command finds the address in $KAFKA_BOOTSTRAP_SERVERS and $KCLI_BOOTSTRAP_SERVER. Inside it, kcli cluster acts
+    on this cluster without --dir. Signals are passed on, and the exit code is the command's. If it fails, the last
+    requests with errors and the warnings of the nodes are printed. A fault that has never fired causes a warning.
+
+    The nodes, the command and the processes that it has started end with kcli, even if that is killed.
+    """
+    if not command:
+        raise Usage("There is no command to run.", "Write it after two dashes: kcli cluster run -- go test ./...")
+    if path is not None and cluster_folder.cluster_at(path).folders():
+        raise Failure(f"There is a cluster in {path} already.", "Choose a new directory, or leave --dir out.")
+    if shutil.which(command[0]) is None:
+        return _cannot_run(command[0], "it is not executable" if os.path.exists(command[0]) else None)
+    try:
+        with stop_on_signals(), guard.scope(), ExitStack() as stack:
+            if path is None:
+                path = _temporary_directory()
+            cluster = _start(path, cluster_options)
+            # The nodes end first: the report would wait for those that the command has left in a bad state.
+            with cluster:
+                report = stack.enter_context(closing(FailureReport(LocalCluster(path))))
+                exit_code = _run_command(command, _environment(cluster))
+                _print_findings(report, has_failed=exit_code != SUCCESS)
+            return exit_code
+    except Stopped as stop:
+        return stop.exit_code
+
+
+def _temporary_directory() -> str:
+    try:
+        path = tempfile.mkdtemp(prefix="kcli-cluster-")
+    except OSError as error:
+        raise Failure(f"Cannot create a temporary directory: {error.strerror}", "Specify one with --dir.") from error
+    guard.remove_at_exit(path)
+    return path
+
+
+def _start(path: str, requested: ClusterOptions) -> Cluster:
+    return Cluster(
+        path,
+        brokers=requested.brokers,
+        controllers=requested.controllers,
+        config=node_settings.parse_config(requested.config),
+        schema_registry=requested.schema_registry,
+        manifest=requested.manifest or None,
+        secure=requested.secure,
+        api_versions=requested.api_versions,
+    )
+
+
+def _environment(cluster: Cluster) -> dict[str, str]:
+    """The user's variables, without those that lead to another cluster."""
+    environment = {name: value for name, value in os.environ.items() if name != contexts.CHOSEN}
+    environment |= dict.fromkeys((contexts.ADDRESS, BOOTSTRAP_VARIABLE), cluster.bootstrap)
+    environment[DIR_VARIABLE] = os.path.abspath(cluster.dir)
+    if cluster.schema_registry_urls:
+        environment[REGISTRY_VARIABLE] = cluster.schema_registry_url
+    return environment
+
+
+def _run_command(command: Sequence[str], environment: Mapping[str, str]) -> int:
+    """Run the command to its end, and pass signals on to it. Returns its exit code, as a shell would.
+
+    It gets a process group of its own, so that each signal reaches all its processes once. But a command that may read
+    from the terminal has to stay in our group, to which the terminal sends Ctrl-C itself.
+    """
+    has_own_group = not os.isatty(STDIN)
+    mark = f"KCLI_RUN_{secrets.token_hex(8).upper()}"
+    guard.kill_heirs_at_exit(mark)
+    try:
+        with processes.fork_errors():
+            child = subprocess.Popen(
+                command, env={**environment, mark: "1"}, close_fds=False, process_group=0 if has_own_group else None
+            )
+    except OSError as error:
+        return _cannot_run(command[0], error.strerror)
+
+    def pass_on(number: int, frame: FrameType | None) -> None:
+        if has_own_group:
+            with suppress(ProcessLookupError):
+                os.killpg(child.pid, number)
+        elif number not in FROM_KEYBOARD or not _is_in_foreground():
+            child.send_signal(number)
+
+    with ExitStack() as handlers:
+        for number in PASSED_ON:
+            if signal.getsignal(number) != signal.SIG_IGN:
+                handlers.callback(signal.signal, number, signal.signal(number, pass_on))
+        guard.kill_process_at_exit(child.pid, with_group=has_own_group)
+        code = child.wait()
+    return AFTER_SIGNAL - code if code < 0 else code
+
+
+def _is_in_foreground() -> bool:
+    try:
+        return os.tcgetpgrp(STDIN) == os.getpgrp()
+    except OSError:
+        # It is not the controlling terminal.
+        return False
+
+
+def _cannot_run(program: str, reason: str | None) -> int:
+    print_safely(f"Cannot run {program}: {reason or 'there is no such command'}.", err=True)
+    return NOT_EXECUTABLE if reason else NOT_FOUND
+
+
+def _print_findings(report: FailureReport, *, has_failed: bool) -> None:
+    """The command may have damaged the cluster's files, which must not hide its exit code."""
+    try:
+        if has_failed:
+            print_safely(f"kcli cluster in {report.cluster.path}\n{report.text()}", err=True)
+        for sentence in faults.never_fired(report.cluster):
+            print_safely(f"Warning: {sentence}", err=True)
+    except Failure as failure:
+        print_safely(failure.message, err=True)

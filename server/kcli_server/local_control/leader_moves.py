@@ -1,0 +1,100 @@
+"""Make a broker the leader of a partition, for `kcli/cluster/leaders.py` and for errors that are to be true.
+
+Any node can do it, because it sends the requests of an administrator to the active controller: a reassignment that
+puts the broker first, and a preferred election. So the controller's own elections do not move the leader back.
+"""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from kcli_protocol.errors import ErrorCode, Rejected
+from kcli_protocol.messages.alter_partition_reassignments import (
+    AlterPartitionReassignmentsRequest,
+    ReassignablePartition,
+    ReassignableTopic,
+)
+from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, TopicPartitions
+from kcli_server.active_controller.partition_reassignment import reassign_partitions
+from kcli_server.active_controller.requested_elections import run_elections
+from kcli_server.broker.broker import Broker
+from kcli_server.local_control.deadline import Deadline
+from kcli_server.metadata.image import Partition
+from kcli_server.node import Node
+
+ELECT_LEADERS, ALTER_PARTITION_REASSIGNMENTS = 43, 45
+
+
+async def describe_leaders(node: Node, topic: str) -> dict[str, object]:
+    """The leader and the replicas of each partition of a topic, and whether each broker can lead."""
+    image = node.broker.image
+    partitions = sorted(image.topics[topic].partitions.items()) if topic in image.topics else []
+    return {
+        "offset": image.offset,
+        "partitions": [(partition.leader, partition.replicas) for _, partition in partitions],
+        "brokers": [(broker, image.is_active(broker)) for broker in sorted(image.brokers)],
+    }
+
+
+async def create_internal_topic(node: Node, topic: str, timeout_s: float) -> None:
+    """Create the topic of a coordinator, as its first client would. Raises Rejected."""
+    broker = node.broker
+    live_brokers = sum(not registration.fenced for registration in broker.image.brokers.values())
+    obstacle = await broker.internal_topics.create(topic, live_brokers) or f"{topic} does not exist"
+    await Deadline(timeout_s).wait_until(lambda: topic in broker.image.topics, obstacle)
+
+
+async def move_leader(node: Node, topic: str, partition: int, to: int, timeout_s: float) -> None:
+    await move(node.broker, topic, partition, to, timeout_s)
+
+
+async def move(broker: Broker, topic: str, index: int, to: int, timeout_s: float) -> None:
+    """Return when this node knows the new leader. A broker without a replica replaces the last one. Raises Rejected."""
+    deadline, name = Deadline(timeout_s), f"{topic}-{index}"
+
+    def partition() -> Partition:
+        return require_partition(broker, topic, index)
+
+    def is_preferred() -> bool:
+        return partition().replicas[0] == to and to in partition().isr and not is_reassigning(partition())
+
+    if is_reassigning(partition()):
+        raise Rejected(ErrorCode.REASSIGNMENT_IN_PROGRESS, f"{name} is being reassigned")
+    out_of_sync = f"broker {to} is not in the ISR of {name}"
+    await deadline.wait_until(lambda: to in partition().isr or to not in partition().replicas, out_of_sync)
+    replicas = partition().replicas
+    if replicas[0] != to:
+        reordered = [to, *(replica for replica in replicas if replica != to)][: len(replicas)]
+        topics = [ReassignableTopic(topic, [ReassignablePartition(index, reordered)])]
+        reassignment = AlterPartitionReassignmentsRequest(topics=topics)
+        response = await _send(broker, ALTER_PARTITION_REASSIGNMENTS, reassign_partitions, reassignment)
+        _raise_error(response.responses[0].partitions[0])
+    await deadline.wait_until(is_preferred, out_of_sync)
+    election = ElectLeadersRequest(topic_partitions=[TopicPartitions(topic, [index])])
+    response = await _send(broker, ELECT_LEADERS, run_elections, election)
+    _raise_error(response.replica_election_results[0].partition_result[0])
+    await deadline.wait_until(lambda: partition().leader == to, f"broker {to} does not lead {name}")
+    await broker.replica_manager.wait_until_applied()
+
+
+def require_partition(broker: Broker, topic: str, index: int) -> Partition:
+    """The metadata of a partition. Raises Rejected."""
+    topics = broker.image.topics
+    if topic not in topics or index not in topics[topic].partitions:
+        raise Rejected(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no partition {topic}-{index}")
+    return topics[topic].partitions[index]
+
+
+def is_reassigning(partition: Partition) -> bool:
+    return bool(partition.adding_replicas or partition.removing_replicas)
+
+
+async def _send(broker: Broker, api_key: int, handle: Callable[..., Any], request: object) -> Any:
+    """`handle` serves the request if this node is the active controller."""
+    local = partial(handle, broker.controller, broker.config.static)
+    return await broker.controller_channel.request(api_key, request, local=local)
+
+
+def _raise_error(row: Any) -> None:
+    if row.error_code not in (ErrorCode.NONE, ErrorCode.ELECTION_NOT_NEEDED):
+        raise Rejected(ErrorCode(row.error_code), row.error_message)

@@ -1,0 +1,50 @@
+"""How the server of a container is described to `kcli cluster`, and reached. tests/containers runs the image."""
+
+import os
+
+import pytest
+
+from kcli.client.transport.sockets import ROUTES
+from kcli.cluster import container_node, processes
+from kcli.cluster.own_client import own_connection
+from kcli.errors import Failure
+
+NODE = {"process.roles": "broker, controller", "node.id": "1", "controller.listener.names": "CONTROLLER"}
+
+
+@pytest.fixture(autouse=True)
+def control_directory(tmp_path, monkeypatch):
+    monkeypatch.setattr(container_node, "CONTROL_DIRECTORY", str(tmp_path))
+
+
+def connection_to(settings):
+    """The connection of kcli's own client, with this process in the place of the server."""
+    container_node.create_folder(NODE | settings).record_process(processes.find_process(os.getpid()))
+    return own_connection(container_node.container_cluster())
+
+
+def test_the_listener_between_brokers_is_preferred() -> None:
+    connection = connection_to(
+        {
+            "listeners": "CONTROLLER://0.0.0.0:9094, PLAINTEXT://0.0.0.0:9093, broker://0.0.0.0:9092",
+            "advertised.listeners": "PLAINTEXT://localhost:32771,BROKER://kafka:9092",
+            "inter.broker.listener.name": "BROKER",
+            "listener.security.protocol.map": "BROKER:PLAINTEXT, PLAINTEXT:PLAINTEXT",
+        }
+    )
+    assert (connection.bootstrap, connection.settings[ROUTES]) == ((("localhost", 9092),), "kafka:9092=localhost:9092")
+
+
+def test_a_mapped_port_is_reached_at_its_listener() -> None:
+    connection = connection_to({"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://[::1]:32771"})
+    assert connection.settings[ROUTES] == "::1:32771=localhost:9092"
+
+
+def test_a_node_without_a_plaintext_listener_says_what_it_needs() -> None:
+    with pytest.raises(Failure, match="all of whose listeners need TLS or SASL"):
+        connection_to({"listeners": "SASL_SSL://localhost:9092,CONTROLLER://:9093"})
+
+
+def test_configs_that_the_server_will_reject_get_no_folder() -> None:
+    assert container_node.create_folder(NODE | {"listeners": "PLAINTEXT://:port"}) is None
+    assert container_node.container_cluster() is None

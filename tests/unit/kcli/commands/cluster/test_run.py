@@ -1,0 +1,96 @@
+"""kcli cluster run, as a process: what its command gets, and what is left of both afterwards."""
+
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from kcli.cluster import processes
+from tests.support import in_process
+from tests.support.waiting import until
+
+SECONDS = 60
+MARK = "KCLI_TEST_OF_RUN"
+RUN = sys.executable, "-m", "kcli", "cluster", "run"
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Starts kcli with a script as its command. No process or file may be left at the end of the test."""
+    temporary = tmp_path / "tmp"
+    temporary.mkdir()
+    path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
+    environment = os.environ | {MARK: "1", "TMPDIR": str(temporary), "PATH": path, "KCLI_CONTEXT": "prod"}
+
+    def popen(script, *options, stdin=subprocess.DEVNULL, launcher=()):
+        line = [*launcher, *RUN, *options, "--", "sh", "-c", script]
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+        return subprocess.Popen(line, cwd=tmp_path, env=environment, stdin=stdin, text=True, **pipes)
+
+    yield popen
+    until(lambda: not [*processes.with_variable(MARK)], SECONDS, "the end of all processes")
+    assert not [*temporary.iterdir()]
+
+
+def test_a_failing_command_has_its_cluster_and_gets_the_report_and_a_warning(start, tmp_path) -> None:
+    (tmp_path / "kafka.yaml").write_text("topics: {orders: {partitions: 1}}")
+    script = """
+    test "$KAFKA_BOOTSTRAP_SERVERS" = "$KCLI_BOOTSTRAP_SERVER" || exit
+    kcli cluster fault --request EndTxn --hold; kcli cluster fault --clear
+    kcli cluster fault --request Produce --error TOPIC_AUTHORIZATION_FAILED
+    echo x | kcli produce orders
+    setsid sleep 600 >&- 2>&- &
+    exit 7
+    """
+    with start(script, "--manifest", "kafka.yaml", "--api-versions", "2.8") as run:
+        _, report = run.communicate(timeout=SECONDS)
+    assert (run.returncode, [*processes.with_variable(MARK)]) == (7, [])
+    assert "Produce v9" in report
+    assert "TOPIC_AUTHORIZATION_FAILED (orders-0) [fault 2]" in report
+    assert report.endswith(
+        "No node has logged a warning.\nWarning: Fault 1 has never fired: hold for EndTxn (always).\n"
+    )
+
+
+def test_a_signal_reaches_the_command_whose_cluster_still_runs_and_a_success_prints_nothing(start) -> None:
+    with start("trap 'kcli topics create last && exit 0' TERM; sleep 600 & echo ready; wait") as run:
+        assert run.stdout.readline() == "ready\n"
+        run.terminate()
+        assert run.communicate(timeout=SECONDS) == ("Created topic last.\n", "")
+    assert run.returncode == 0
+
+
+def test_ctrl_c_at_a_terminal_reaches_a_command_that_can_read_from_it(start) -> None:
+    keyboard, terminal = os.openpty()
+    with start("read word; echo $word; exec sleep 600", stdin=terminal, launcher=("setsid", "--ctty")) as run:
+        os.write(keyboard, b"typed\n")
+        assert run.stdout.readline() == "typed\n"
+        os.write(keyboard, b"\x03")
+        run.communicate(timeout=SECONDS)
+    os.close(keyboard)
+    os.close(terminal)
+    assert run.returncode == 128 + signal.SIGINT
+
+
+def test_nothing_is_left_after_kill_9(start) -> None:
+    with start("kcli cluster pause 0; setsid sleep 600 & env -i sleep 600 & echo ready; wait") as run:
+        assert [run.stdout.readline() for _ in range(2)] == ["Node 0 paused.\n", "ready\n"]
+        run.kill()
+        # The output ends when the last process that has inherited it does.
+        run.communicate(timeout=SECONDS)
+
+
+@pytest.mark.parametrize(
+    ("line", "exit_code", "message"),
+    [
+        ("", 1, "There is no command to run."),
+        ("-- no-such-runner --help", 127, "Cannot run no-such-runner: there is no such command."),
+        ("--api-versions 2.9 -- true", 1, "The API versions of the release '2.9' are not known."),
+    ],
+)
+def test_a_line_that_cannot_work_is_rejected(tmp_path, line, exit_code, message) -> None:
+    result = in_process.kcli(["cluster", "run", *line.split()], b"", tmp_path)
+    assert (result.returncode, result.stderr.decode().splitlines()[0]) == (exit_code, message)
