@@ -14,7 +14,7 @@ V = TypeVar("V")
 FIRST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
 BLOCKED_LOOP = (
     "This wait blocks the running event loop, and any client that is one of its tasks."
-    " Call it in a thread instead: await asyncio.to_thread(wait, ...)"
+    " Call it in a thread instead, as in: await asyncio.to_thread(cluster.wait_for_group, group)"
 )
 
 

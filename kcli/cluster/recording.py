@@ -58,9 +58,9 @@ class Recording(Sequence[RecordedRequest]):
             os.makedirs(parent, exist_ok=True)
             self._folder = tempfile.mkdtemp(prefix="", dir=parent)
             files.callback(shutil.rmtree, self._folder, ignore_errors=True)
-            if os.geteuid() == 0:
-                # The nodes may run as another user, as with `docker exec --user root`.
-                os.chown(self._folder, os.stat(parent).st_uid, -1)
+            # The nodes may run as another user, as with `docker exec --user root`.
+            if os.geteuid() == 0 and (owner := os.stat(parent).st_uid) != 0:
+                os.chown(self._folder, owner, -1)
             # Nodes remove a recording whose file is not locked, so the file gets its name after its lock.
             path = os.path.join(self._folder, WATCHER)
             watcher = files.enter_context(open(path + UNFINISHED_SUFFIX, "w", encoding="utf-8"))

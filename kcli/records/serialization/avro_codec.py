@@ -58,7 +58,8 @@ class AvroCodec:
             value = self._root.to_json(datum)
         except UnicodeDecodeError:
             raise
-        except EOFError as error:
+        # Old releases of fastavro raise the second.
+        except (EOFError, StopIteration) as error:
             raise Undecodable("it ends too early for its schema") from error
         except RecursionError as error:
             raise Undecodable("it is nested too deeply") from error

@@ -34,15 +34,16 @@ WRAPPERS = frozenset(
     f"google.protobuf.{name}Value"
     for name in ("Double", "Float", "Int64", "UInt64", "Int32", "UInt32", "Bool", "String", "Bytes")
 )
+TIMESTAMP, NANOS_PER_SECOND = "google.protobuf.Timestamp", 1_000_000_000
 # These are a text, or an object with their fields if no text stands for their content.
-AS_TEXT = frozenset({"google.protobuf.Timestamp", "google.protobuf.Duration", FIELD_MASK})
+AS_TEXT = frozenset({TIMESTAMP, "google.protobuf.Duration", FIELD_MASK})
 SHORT_FORMS = frozenset({ANY, DECIMAL, STRUCT, VALUE, LIST_VALUE, *WRAPPERS, *AS_TEXT})
 ODD_FIELD = "a field that Protobuf's JSON mapping cannot express, such as a time beyond the year 9999"
 # In a Value, "Infinity" is a string. So a number that is not finite is an object with this field.
 NUMBER_FIELD = "@number"
 CACHED_MESSAGES = 4_096
 Convert = Callable[[Any], JsonValue]
-_PRINT_ERRORS = (json_format.Error, TypeError, ValueError, DecodeError, Undecodable)
+_PRINT_ERRORS = (json_format.Error, TypeError, ValueError, OverflowError, DecodeError, Undecodable)
 _PARSE_ERRORS = (json_format.ParseError, EncodeError, TypeError, ValueError, AttributeError, OverflowError)
 _LONG_TYPES = frozenset(
     getattr(FieldDescriptor, f"TYPE_{name}64") for name in ("INT", "UINT", "SINT", "FIXED", "SFIXED")
@@ -100,6 +101,9 @@ def _message_converter(descriptor: Descriptor, style: _Style) -> Convert:
                 return decimals.to_json(message.value, message.scale, style.notation)
             if name == FIELD_MASK and any(not path or "," in path for path in message.paths):
                 raise ValueError("the paths cannot be joined by commas")
+            # Protobuf 4 would print another time.
+            if name == TIMESTAMP and not 0 <= message.nanos < NANOS_PER_SECOND:
+                raise ValueError("the nanoseconds are out of range")
             return _any(style, message) if name == ANY else _standard(message)
         except _PRINT_ERRORS:
             if not style.is_lenient:
