@@ -19,9 +19,14 @@ COMMANDS = {
     "schema": "schemas",
     "contexts": "context",
     "offsets": "get-offsets",
-    "health": "doctor",
-    **dict.fromkeys(("consumer", "read", "cat", "-C"), "consume"),
-    **dict.fromkeys(("producer", "write", "send", "-P"), "produce"),
+    "consumers": "groups",
+    "count": "topics list --sizes",
+    "partitions": "topics describe",
+    "-V": "--version",
+    **dict.fromkeys(("health", "check"), "doctor"),
+    **dict.fromkeys(("nodes", "ping", "info"), "brokers"),
+    **dict.fromkeys(("consumer", "subscribe", "read", "cat", "-C"), "consume"),
+    **dict.fromkeys(("producer", "publish", "write", "send", "-P"), "produce"),
     **dict.fromkeys(("list", "ls"), "topics list"),
     **dict.fromkeys(("describe", "metadata", "-L"), "topics describe"),
     "create": "topics create",
@@ -33,22 +38,30 @@ VERBS = {
     **dict.fromkeys(("create", "add", "new"), "create"),
     **dict.fromkeys(("alter", "set", "edit", "update"), "alter"),
     **dict.fromkeys(("delete", "del", "rm", "remove"), "delete"),
-    **dict.fromkeys(("reset", "seek"), "reset"),
+    **dict.fromkeys(("reset", "seek", "rewind"), "reset"),
 }
 _GROUP_PHRASES = {"lag": "lag", "reset": "groups reset", "members": "groups describe --members"}
-# For a command and the next word, the words that take their place. That word may also be one of VERBS.
+# For a command and the next word, the words that take their place. That word may also be one of VERBS,
+# and {} repeats it.
 PHRASES: Mapping[str, Mapping[str, str]] = {
     "topics": {
         **{action: f"topics {action}" for action in ("list", "describe", "create", "alter", "delete")},
         **dict.fromkeys(("size", "sizes", "count", "stats"), "topics list --sizes"),
         **dict.fromkeys(("config", "configs"), "configs describe"),
+        **dict.fromkeys(("partitions", "exists"), "topics describe"),
+        **dict.fromkeys(("tail", "head", "search", "grep"), "{}"),
         "add-partitions": "topics alter",
         "alter-config": "configs alter",
         "offsets": "get-offsets",
         "consume": "consume",
         "produce": "produce",
     },
-    "configs": {"list": "configs describe", "describe": "configs describe", "alter": "configs alter"},
+    "configs": {
+        "list": "configs describe",
+        "describe": "configs describe",
+        "alter": "configs alter",
+        "delete": "configs unset",
+    },
     "groups": {
         **_GROUP_PHRASES,
         **{action: f"groups {action}" for action in ("list", "describe", "delete")},
@@ -67,6 +80,42 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
     "schemas": {"list": "schemas list", "describe": "schemas show"},
     "context": {"list": "context list", "current": "context list", "create": "context set", "delete": "context delete"},
 }
+NOUNS = {*PHRASES, *(name for name, command in COMMANDS.items() if command in PHRASES)}
+_ENTITIES = ("topic", "broker", "group", "user", "client")
+_TAIL = "consume {0} --last={1}"
+# Beginnings of lines, after the tables above, with the words that take their place. The first that fits counts.
+# _ is a name, which is {0}, {1} and so on. No further name may follow, and after $ nothing at all.
+LINES = {
+    **{
+        f"configs {action} {entity} _": f"configs {action} --{entity}={{0}}"
+        for action in ("describe", "alter")
+        for entity in _ENTITIES
+    },
+    "configs describe _ _": "configs describe {0} --only={1}",
+    "configs alter _ _ _": "configs alter {0} --add-config={1}={2}",
+    "configs unset _ _": "configs alter {0} --delete-config={1}",
+    **{f"topics alter _ {option}": "configs alter {0} --add-config" for option in ("--config", "--set", "-c")},
+    "topics alter _ --retention _": "configs alter {0} --add-config=retention.ms={1}",
+    **{
+        f"topics describe _ {option}": "topics describe {0}"
+        for option in ("--partitions", "-p", "--config", "--configs", "-c")
+    },
+    **{f"groups {action}": f"groups {action}" for action in ("list", "describe", "reset", "delete")},
+    "groups _": "groups describe {0}",
+    "groups reset _ _": "groups reset {0} --to={1}",
+    **dict.fromkeys(("reset offset _", "reset offsets _"), "groups reset --topic={0}"),
+    "consume _ -f $": "consume {0} --follow",
+    **{f"consume _ {option} _ -f $": f"{_TAIL} --follow" for option in ("--last", "--tail")},
+    **dict.fromkeys(("tail _ -n _ -f", "tail _ -f -n _"), f"{_TAIL} --follow"),
+    **dict.fromkeys(("tail -f _", "tail _ -f"), "consume {0} --last=10 --follow"),
+    "tail -n _ _": "consume {1} --last={0}",
+    "tail _ -n _": _TAIL,
+    "tail _": "consume {0} --last=10 --follow",
+    "head -n _ _": "consume {1} --head={0}",
+    "head _ -n _": "consume {0} --head={1}",
+    "head _": "consume {0} --head=10",
+    **dict.fromkeys(("search _ _", "grep _ _"), "consume {0} --grep={1} --until=latest"),
+}
 # In a line with one of these, the word after the command is a name, even if it is one of PHRASES.
 ACTIONS = ("list", "describe", "create", "alter", "delete", "add", "remove", "reset-offsets", "delete-offsets")
 # Other programs take these before the command.
@@ -81,6 +130,7 @@ PAIR_OPTIONS = {("configs", "alter"): "--add-config", ("topics", "create"): "--c
 # In those tools, a number of records is counted from the beginning, unless the line has another start.
 _COUNT = "--command-property=auto.offset.reset=earliest --max-messages={}"
 _PRINT = "--formatter-property=print.{}=true"
+_KEY_SEPARATOR = ("-K", "--key-separator", "--key-delimiter", "--separator")
 _PARSE_KEY = "--reader-property=parse.key=true"
 # For each command, options with the words that take their place; {} is the value. "*" stands for all commands.
 # A guess counts only if the command has the options of these words.
@@ -90,15 +140,15 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "-X": "--command-property={}",
         "-J": "--output=json",
         "--yaml": "--output=yaml",
-        "-y": "--yes",
+        **dict.fromkeys(("-y", "--force", "--no-confirm"), "--yes"),
     },
     "console-consumer": {
         **dict.fromkeys(("-e", "--exit", "--exit-on-eof", "--to-end", "--until-end"), "--until=latest"),
         **dict.fromkeys(("-n", "-c", "--num", "--count", "--limit", "--max-records"), _COUNT),
         **dict.fromkeys(("--first", "--head"), "--until=latest --max-messages={}"),
         **dict.fromkeys(("--beginning", "--earliest", "--from-start", "--from-earliest"), "--from-beginning"),
-        **dict.fromkeys(("--from", "--from-time", "--from-timestamp", "--after"), "--since={}"),
-        **dict.fromkeys(("--to", "--to-time", "--to-timestamp", "--before"), "--until={}"),
+        **dict.fromkeys(("--from", "--start", "--from-time", "--from-timestamp", "--after"), "--since={}"),
+        **dict.fromkeys(("--to", "--end", "--to-time", "--to-timestamp", "--before"), "--until={}"),
         **dict.fromkeys(("--search", "--filter", "--contains"), "--grep={}"),
         **{
             f"--{verb}{part}{plural}": _PRINT.format(part)
@@ -107,9 +157,15 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
             for plural in ("", "s")
         },
         **dict.fromkeys(("--print-headers", "--show-headers", "--with-headers", "--headers"), _PRINT.format("headers")),
-        **dict.fromkeys(("-K", "--key-separator"), _PRINT.format("key") + " --formatter-property=key.separator={}"),
+        **dict.fromkeys(_KEY_SEPARATOR, _PRINT.format("key") + " --formatter-property=key.separator={}"),
+        **dict.fromkeys(
+            ("-v", "--verbose", "--meta", "--metadata"),
+            " ".join(map(_PRINT.format, ("timestamp", "partition", "offset", "headers", "key"))),
+        ),
+        **dict.fromkeys(("--all", "--once", "--no-follow"), "--until=latest"),
+        **dict.fromkeys(("-C", "-q", "-u", "--quiet"), ""),
+        "--keys-only": _PRINT.format("key") + " --formatter-property=print.value=false",
         "--keys": _PRINT.format("key"),
-        "--all": "--until=latest",
         "--tail": "--last={}",
         "--to-offset": "--until-offset={}",
         "--partitions": "--partition={}",
@@ -117,12 +173,11 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--read-committed": "--isolation-level=read_committed",
         "-G": "--group={}",
         "-i": "--ignore-case",
-        "-C": "",
     },
     "console-producer": {
-        **dict.fromkeys(("-K", "--key-separator", "--separator"), _PARSE_KEY + " --reader-property=key.separator={}"),
+        **dict.fromkeys(_KEY_SEPARATOR, _PARSE_KEY + " --reader-property=key.separator={}"),
         **dict.fromkeys(("-v", "-m", "--message"), "--value={}"),
-        **dict.fromkeys(("--tombstone", "--null-value"), "--null"),
+        **dict.fromkeys(("--tombstone", "--null-value", "--delete"), "--null"),
         **dict.fromkeys(("-z", "--compression"), "--compression-codec={}"),
         "--parse-key": _PARSE_KEY,
         "--headers": "--header={}",
@@ -139,20 +194,28 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("-l", "-v", "--long", "--size", "--verbose", "--detailed", "--details"), "--sizes"),
         **dict.fromkeys(("-a", "-i", "--all", "--include-internal"), "--internal"),
         **dict.fromkeys(("--urp", "--under-replicated"), "--under-replicated-partitions"),
+        **dict.fromkeys(("--no-internal", "--hide-internal"), "--exclude-internal"),
+        **dict.fromkeys(("--filter", "--grep", "--search"), "--topic=.*{}.*"),
+        **dict.fromkeys(("--min-isr", "--min-insync-replicas"), "--config=min.insync.replicas={}"),
+        "--name": "--topic={}",
         "--cleanup-policy": "--config=cleanup.policy={}",
         "--unavailable": "--unavailable-partitions",
     },
     "configs": {
-        **dict.fromkeys(("-c", "--set", "--add"), "--add-config={}"),
+        **dict.fromkeys(("-c", "--set", "--add", "--config"), "--add-config={}"),
         **dict.fromkeys(("--unset", "--delete", "--remove"), "--delete-config={}"),
-        "-a": "--all",
+        **dict.fromkeys(("-a", "--defaults", "--include-defaults"), "--all"),
+        "--retention": "--add-config=retention.ms={}",
     },
     "lag": {
         **dict.fromkeys(("-w", "-f", "--follow"), "--watch"),
         **dict.fromkeys(("-v", "--verbose"), "--partitions"),
         **dict.fromkeys(("-a", "--all", "--all-groups"), ""),
     },
-    "groups describe": dict.fromkeys(("--all", "--all-groups", "--offsets", "--lag", "--state"), ""),
+    "get-offsets": {"--earliest": "--time=earliest", "--latest": "--time=latest", "--at": "--time={}"},
+    "history": dict.fromkeys(("-n", "--limit"), "--last={}"),
+    "groups": {"--type": "--group-type={}", **dict.fromkeys(("-a", "--all", "-l", "-v", "--verbose"), "")},
+    "groups describe": dict.fromkeys(("--all", "--all-groups", "--offsets", "--lag", "--state", "-v", "--verbose"), ""),
     "groups reset": {
         **dict.fromkeys(("--to-earliest", "--earliest", "--oldest", "--to-start", "--to-beginning"), "--to=earliest"),
         **dict.fromkeys(("--to-latest", "--latest", "--newest", "--to-end"), "--to=latest"),
@@ -164,7 +227,6 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     },
 }  # fmt: skip
 
-_YES = "To go ahead without the prompt: --yes"
 _ALTER_CONFIGS = "To change configs: kcli configs alter TOPIC --add-config NAME=VALUE"
 # Advice for options that are not accepted, because they have several meanings, or there is no such option.
 OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
@@ -172,35 +234,35 @@ OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("--latest", "--newest-first", "--reverse"), "For the latest records: --newest N"),
         **dict.fromkeys(("-r", "--regex"), "For topics: --include REGEX. For keys: --key-regex REGEX."),
         **dict.fromkeys(("--pretty", "--pretty-print"), "To indent JSON values, pipe them into jq."),
-        **dict.fromkeys(("-q", "--quiet"), "Only records go to standard output. To hide the rest: 2>/dev/null"),
         "--value": "To search values: --grep TEXT",
     },
     "console-producer": {
-        **dict.fromkeys(("-f", "-l"), "For a record for each line: < FILE. For one record: --file FILE."),
+        **dict.fromkeys(
+            ("-f", "-l", "--from-file"), "For a record for each line: < FILE. For one record: --file FILE."
+        ),
         "--timestamp": 'A line of --input json can have one: {"timestamp": 1769860800000, "value": "a"}',
     },
-    "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": _YES, "--force": _YES},
+    "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": "To skip the prompt: --yes"},
+    "groups": dict.fromkeys(("-t", "--topic"), "For the groups of a topic: kcli lag -t TOPIC"),
     "groups reset": dict.fromkeys(("-p", "--partition", "--partitions"), "Add partitions to the topic: -t orders:0,1"),
-    "configs": {"--config": "To set it: --add-config NAME=VALUE"},
 }
 _EMPTY_TOPIC = "To delete all records: kcli delete-records TOPIC --before latest"
-_SEARCH = "To search: kcli consume TOPIC --grep TEXT --until latest"
 # Advice for words that are no command, or no action of a command.
 WORD_HINTS: Mapping[str, Mapping[str, str]] = {
     "": {
         **dict.fromkeys(("purge", "empty", "truncate"), _EMPTY_TOPIC),
-        **dict.fromkeys(("search", "grep", "find"), _SEARCH),
+        **dict.fromkeys(("search", "grep", "find"), "To search: kcli consume TOPIC --grep TEXT --until latest"),
+        **dict.fromkeys(("tail", "head"), "Type: kcli consume TOPIC --last 10, or kcli consume TOPIC --follow"),
+        **dict.fromkeys(("reset", "rewind", "seek"), "To reset a group: kcli groups reset GROUP --to -1h"),
         **dict.fromkeys(("delete", "rm"), "Type: kcli topics delete NAME, or kcli groups delete NAME"),
     },
     "topics": {
         **dict.fromkeys(("purge", "empty", "truncate", "clear", "trim", "trim-prefix"), _EMPTY_TOPIC),
-        **dict.fromkeys(("search", "grep"), _SEARCH),
         **dict.fromkeys(
             ("copy", "clone", "rename"), "To copy a topic: kcli copy --topic TOPIC --to-topic NEW --create"
         ),
-        "tail": "To follow a topic: kcli consume TOPIC --last 10 --follow",
     },
-    "configs": dict.fromkeys(("unset", "delete", "reset", "rm"), "Type: kcli configs alter TOPIC --delete-config NAME"),
+    "configs": dict.fromkeys(("unset", "reset"), "Type: kcli configs alter TOPIC --delete-config NAME"),
 }
 
 
@@ -213,7 +275,9 @@ def in_own_words(args: Sequence[str], commands: Container[str]) -> list[str]:
         leading, words = [*leading, *words[:count]], words[count:]
     if not words or "--" in words:
         return [*args]
-    if words[1:] and words[0] in VERBS and COMMANDS.get(words[1], words[1]) in PHRASES:
+    if words[0] not in commands and words[0].partition("-")[0] in VERBS and words[0].partition("-")[2] in NOUNS:
+        words[:1] = words[0].split("-", 1)
+    if words[1:] and words[0] in VERBS and words[1] in NOUNS:
         # kafkactl lists with `get topics`, and describes with `get topic NAME`.
         is_list = words[0] in ("get", "show") and words[1].endswith("s") and not _has_name(words[2:])
         words[:2] = words[1], "list" if is_list else words[0]
@@ -222,7 +286,8 @@ def in_own_words(args: Sequence[str], commands: Container[str]) -> list[str]:
     phrases = PHRASES.get(words[0], {})
     if words[1:] and not any(word.lstrip("-") in ACTIONS for word in words[2:]):
         phrase = phrases.get(words[1]) or phrases.get(VERBS.get(words[1], ""))
-        words[:2] = phrase.split() if phrase else words[:2]
+        words[:2] = phrase.format(words[1]).split() if phrase else words[:2]
+    words = next(filter(None, (_rewritten(words, line) for line in LINES if line.startswith(words[0]))), words)
     return [*words, *leading] if words[0] in commands or not leading else [*args]
 
 
@@ -232,5 +297,19 @@ def option_words(command: str, spelled: str) -> list[str] | None:
     return None if replacement is None else replacement.split()
 
 
+def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
+    """The words with another beginning, if they begin as this one of LINES does."""
+    pattern = line.removesuffix(" $").split()
+    beginning, rest = words[: len(pattern)], words[len(pattern) :]
+    if len(beginning) < len(pattern) or _has_name(rest) or (rest and line.endswith("$")):
+        return None
+    pairs = [*zip(pattern, beginning, strict=True)]
+    if not all(_has_name([word]) if expected == "_" else word == expected for expected, word in pairs):
+        return None
+    names = [word for expected, word in pairs if expected == "_"]
+    return [*(word.format(*names) for word in LINES[line].split()), *rest]
+
+
 def _has_name(words: Sequence[str]) -> bool:
-    return bool(words) and not words[0].startswith("-")
+    """Whether the first word is neither an option nor a pair such as retention.ms=1h."""
+    return bool(words) and not words[0].startswith("-") and "=" not in words[0]

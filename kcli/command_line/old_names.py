@@ -73,7 +73,6 @@ COMMON_GUESSES = {
     "start": "cluster up",
     "status": "cluster status",
     "stop": "cluster down",
-    "tail": "consume --last 10 --follow",
     "up": "cluster up",
 }
 

@@ -144,6 +144,8 @@ def _main_tokens(
         advice = f"'{words[0]}' is the value of {name}, which takes only one."
         if command == "topics" and action != "create":
             advice += f" For several: {name} {shlex.quote(','.join(words))}"
+        elif command == "console-consumer":
+            advice += f" For several: --include {shlex.quote('|'.join(words))}"
         elif command == "console-producer":
             advice += f" To send a record: --value {shlex.quote(' '.join(words[1:]))}"
         raise Usage(f"'{words[1]}' is not understood here", advice)
@@ -195,6 +197,8 @@ def explain_units(option: click.Option, value: str) -> str | None:
     """Advice for a number with a unit that an option does not know."""
     if not (value[:1].isdigit() and value[-1:].isalpha()):
         return None
+    if "--last" in option.opts:
+        return f"--last takes a number of records. For a time: --since {value}"
     if option.metavar in conventions.DURATION_METAVARS:
         return f"Write a duration as {quantities.DURATION_EXAMPLES}."
     if option.metavar == conventions.SIZE_METAVAR:

@@ -49,7 +49,7 @@ def list_() -> Report:
     names = sorted(saved.named)
     lines = [f"{'*' if name == saved.current else ' '} {name}\t{_settings_text(saved, name)}\n" for name in names]
     if terminal_columns() is not None:
-        lines = aligned(lines)
+        lines = aligned(lines) if names else ["There are no contexts. To add one: kcli context set NAME -b HOST:PORT\n"]
     data = [{"context": name, "current": name == saved.current, "settings": saved.named[name]} for name in names]
     return Report("".join(lines), {"contexts": data})
 

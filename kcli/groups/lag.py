@@ -12,6 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
 from kcli.client.model.offsets import EARLIEST, LATEST, MAX_TIMESTAMP, LogPosition
+from kcli.command_line import options
 from kcli.errors import Failure, Refused
 from kcli.groups import stuck, unread_records
 from kcli.groups.plan import groups as groups_plan
@@ -115,6 +116,10 @@ def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict
             failed[name] = answer
         elif names:
             suggestion = did_you_mean(name, [group.id for group in admin.list_groups()])
+            if options.is_short_form_on_terminal() and admin.describe_topics([name]):
+                raise Failure(
+                    answer.message, "That is a topic. For its groups:", command=("lag", "-t", name)
+                ) from answer
             command = () if suggestion else ("groups", "--list")
             raise Failure(answer.message, suggestion or "See which groups exist:", command=command) from answer
     return groups

@@ -69,6 +69,7 @@ def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
     if given.has("describe"):
         given.forbid("describe", "alter", "add-config", "delete-config")
+    given.forbid("only", "alter")
     entities = plan.parse_entities(given.typed)
     if given.has("bootstrap-server") and given.has("bootstrap-controller"):
         raise Setup("Only one of --bootstrap-server or --bootstrap-controller can be specified")
@@ -119,6 +120,13 @@ def check_options(given: Given) -> None:
 @click.option("--ip-defaults", is_flag=True, help="The default limit of addresses.")
 @click.option("--all", "every", is_flag=True, help="With --describe: include settings that have their defaults.")
 @click.option(
+    "--only",
+    metavar="NAME",
+    multiple=True,
+    shell_complete=options.setting_names("entity"),
+    help="With --describe: only this config, even if it has its default; repeatable.",
+)
+@click.option(
     "--add-config",
     metavar="NAME=VALUE,...",
     shell_complete=options.setting_names("entity"),
@@ -141,6 +149,7 @@ def command(
     controllers: bool,
     action: str,
     every: bool,
+    only: tuple[str, ...],
     add_config: str | None,
     add_config_file: str | None,
     delete_config: tuple[str, ...],
@@ -153,7 +162,7 @@ def command(
     entities: ConfigEntities = click.get_current_context().meta[ENTITIES]
     _check_addresses(entities)
     if action == "describe":
-        return describe.describe(admin, entities, every=every, controllers=controllers)
+        return describe.describe(admin, entities, every=every, only=only, controllers=controllers)
     new = server_files.without_units(alter.new_values(add_config, add_config_file))
     plan.check_names(new)
     deleted = plan.parse_names(",".join(delete_config))

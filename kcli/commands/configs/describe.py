@@ -1,6 +1,6 @@
 """kcli configs --describe: settings with their sources, quotas, and the mechanisms of passwords."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting
@@ -8,22 +8,26 @@ from kcli.client.model.quotas import USER
 from kcli.command_line import options
 from kcli.commands.configs import plan, render, views
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
-from kcli.errors import Refused, exception_class
+from kcli.errors import Refused, Setup, Usage, exception_class, few_of
 from kcli.report import Report
-from kcli.text.spelling import did_you_mean
+from kcli.text.spelling import did_you_mean, similar_names
 
 KINDS = {kind: option for kind, option in plan.TYPES.items() if kind not in QUOTA_TYPES}
 SUGGESTED = ("topics", "groups", "client-metrics")  # entities whose names may be mistyped
 
 
-def describe(admin: Admin, entities: ConfigEntities, *, every: bool, controllers: bool) -> Report:
+def describe(admin: Admin, entities: ConfigEntities, *, every: bool, only: Sequence[str], controllers: bool) -> Report:
     """Describe quotas or settings. `controllers` says whether the command is connected to controllers."""
     if entities.has_quotas:
+        if only:
+            raise Usage("--only does not apply to quotas", "Leave it out.")
         return _describe_quotas(admin, entities)
-    return _describe_settings(admin, entities, every=every, controllers=controllers)
+    return _describe_settings(admin, entities, every=every, only=only, controllers=controllers)
 
 
-def _describe_settings(admin: Admin, entities: ConfigEntities, *, every: bool, controllers: bool) -> Report:
+def _describe_settings(
+    admin: Admin, entities: ConfigEntities, *, every: bool, only: Sequence[str], controllers: bool
+) -> Report:
     kind = entities.types[0]
     if entities.names and not every and not _exists(admin, kind, entities.names[0], controllers=controllers):
         existing = _all_names(admin, kind, controllers=controllers) if kind in SUGGESTED else ()
@@ -32,6 +36,7 @@ def _describe_settings(admin: Admin, entities: ConfigEntities, *, every: bool, c
         return Report(render.nobody(kind, entities.names[0]), {"configs": []}, failures, failed=True)
     names = entities.names or _all_names(admin, kind, controllers=controllers)
     answers = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
+    every = every or bool(only)
     text, data, configs_by_name = "", [], {}
     for name in names:
         answer = answers[ConfigResource(KINDS[kind], name)]
@@ -39,13 +44,23 @@ def _describe_settings(admin: Admin, entities: ConfigEntities, *, every: bool, c
         if isinstance(answer, Refused):
             options.print_notice(text.rstrip("\n"))
             raise answer
-        configs_by_name[name] = answer
+        answer = configs_by_name[name] = _only(answer, only, must_exist=bool(name)) if only else answer
         settings = list(_select(kind, name, answer, every=every))
         text += "".join(map(render.setting, settings))
         data.append(render.settings_data(kind, name, settings))
     if options.shows_terminal_view():
         text = views.configs(kind, configs_by_name, every=every, is_named=bool(entities.names))
     return Report(text, {"configs": data})
+
+
+def _only(configs: Sequence[Setting], names: Sequence[str], *, must_exist: bool) -> tuple[Setting, ...]:
+    """The configs with these names. The default entity has only those that are set. Raises Setup."""
+    known = [config.name for config in configs]
+    for name in names:
+        if must_exist and name not in known:
+            similar = similar_names(name, known)
+            raise Setup(f"There is no config {name}", f"Similar: {few_of(similar)}" if similar else None)
+    return tuple(config for config in configs if config.name in names)
 
 
 def _exists(admin: Admin, kind: str, name: str, *, controllers: bool) -> bool:

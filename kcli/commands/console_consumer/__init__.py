@@ -115,7 +115,7 @@ def check_options(given: Given) -> None:
     given.forbid("newest", "last", "offset", "include")
     given.forbid("follow", "until", "until-offset")
     offset = given.values("offset")
-    if offset and not given.has("partition") and plan.is_offset_of_kafka(offset[0]):
+    if offset and not (given.has("partition") or options.is_short_form()) and plan.is_offset_of_kafka(offset[0]):
         everywhere = f"--from-offset {offset[0]}" if offset[0].isdigit() else f"--since {offset[0]}"
         raise Usage(
             "The partition is required when offset is specified.", f"Add -p N. For all partitions: {everywhere}"
@@ -290,7 +290,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         ReadRange(
             _start(request, settings),
             until_end=until_end,
-            until_time=None if until is None or until.strip().lower() == plan.LATEST else until,
+            until_time=None if until is None or plan.position_word(until) == plan.LATEST else until,
             until_offset=request.until_offset,
             last=request.last,
             committed=settings.committed,
@@ -343,14 +343,18 @@ def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str
 
 def _start(request: ConsumerRequest, settings: FetchSettings) -> plan.StartOffset:
     if request.since is not None:
-        word = request.since.strip().lower()
+        word = plan.position_word(request.since)
         return (
             plan.StartOffset(word=word)
             if word in (plan.EARLIEST, plan.LATEST)
             else plan.StartOffset(when=request.since)
         )
     if request.offset is not None:
-        return plan.parse_start_offset(request.offset)
+        start = plan.parse_start_offset(request.offset)
+        # Not every partition has this offset.
+        return (
+            start if start.offset is None or request.partition is not None else plan.StartOffset(at_least=start.offset)
+        )
     if request.from_offset is not None or (request.has_end and not request.from_beginning):
         return plan.StartOffset(at_least=request.from_offset or 0)
     if request.partition is not None:

@@ -45,6 +45,9 @@ def check_options(given: Given) -> None:
 )
 @click.option("--list", is_flag=True, expose_value=False, help="List the groups.")
 @click.option("--group-type", metavar="TYPE", help="Only groups of this type: classic, consumer, share, streams.")
+@click.option(
+    "--state", cls=options.OptionalValue, bare="", metavar="[STATE,...]", help="Show states, or only groups in these."
+)
 @click.option("--protocol", metavar="TEXT", help="Only groups of this protocol type.")
 @click.option(
     "--consumer", is_flag=True, help="Only consumer groups, of both protocols, and groups that only commit offsets."
@@ -54,11 +57,19 @@ def check_options(given: Given) -> None:
 @options.connection
 @options.output
 def command(
-    admin: Admin, group_type: str | None, protocol: str | None, consumer: bool, share: bool, streams: bool
+    admin: Admin,
+    group_type: str | None,
+    state: str | None,
+    protocol: str | None,
+    consumer: bool,
+    share: bool,
+    streams: bool,
 ) -> Report:
     """List, describe, reset, delete groups of any type."""
     if group_type is not None and group_type.capitalize() not in plan.TYPES:
         raise Setup("--group-type must be a valid group type.", f"Choose from {', '.join(map(str.lower, plan.TYPES))}.")
+    states = sorted({*plan.STATES, *plan.STREAMS_STATES})
+    requested_states = plan.parse_states(state, states) if state else None
     missing: dict[FailedItem, Refused] = {}
     groups = admin.list_groups(missing)
     failed = plan.incomplete_list_errors(missing)
@@ -66,8 +77,10 @@ def command(
         groups = plan.only_consumer_groups(groups)
     else:
         groups = plan.filter_by_type(groups, "share" if share else "streams" if streams else group_type, protocol)
-    if options.shows_terminal_view():
-        text = overview.listing(groups, is_filtered=any((group_type, protocol, consumer, share, streams)))
+    groups = tuple(group for group in groups if requested_states is None or group.state in requested_states)
+    # Kafka's table has no states.
+    if options.shows_terminal_view() or state is not None:
+        text = overview.listing(groups, is_filtered=any((group_type, state, protocol, consumer, share, streams)))
     else:
         text = render.listing(groups)
     return Report(text, render.listing_data(groups, failed), unknown.error_lines(failed))

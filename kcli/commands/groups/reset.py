@@ -10,7 +10,7 @@ from kcli.command_line.options import LONG, Given
 from kcli.commands.groups import tools
 from kcli.errors import Usage
 from kcli.groups import options as shared
-from kcli.records.plan.console import EARLIEST, LATEST, POSITION_WORDS
+from kcli.records.plan.console import EARLIEST, LATEST, position_word
 from kcli.report import Report
 from kcli.text.parse_timestamps import parse_timestamp
 from kcli.text.quantities import parse_duration_ms
@@ -67,7 +67,7 @@ def reset(
 
 def _target(text: str) -> str:
     """The option of Kafka's tools for the value of --to. Raises Usage."""
-    word = POSITION_WORDS.get(text.lower(), text.lower())
+    word = position_word(text)
     if word in (EARLIEST, LATEST):
         return f"--to-{word}"
     # As for --since, a duration is the time so long ago.

@@ -251,10 +251,15 @@ def is_offset_of_kafka(text: str) -> bool:
     return start.last is None and start.when is None and text.strip().lower() not in POSITION_WORDS
 
 
+def position_word(text: str) -> str:
+    """EARLIEST or LATEST for the words that mean them; otherwise the text in lower case."""
+    word = text.strip().lower()
+    return POSITION_WORDS.get(word, word)
+
+
 def parse_start_offset(text: str) -> StartOffset:
     """Parse --offset. Raises Setup."""
-    word = text.strip().lower()
-    word = POSITION_WORDS.get(word, word)
+    word = position_word(text)
     if word in (EARLIEST, LATEST):
         return StartOffset(word=word)
     if text.startswith(TIME_PREFIXES) and (when := text.partition("@")[2]):

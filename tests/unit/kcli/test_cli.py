@@ -288,7 +288,7 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
-        ("tail orders --context x", "Did you mean 'kcli consume --last 10 --follow orders --context x'?"),
+        ("status --dir x", "Did you mean 'kcli cluster status --dir x'?"),
         ("tpoics --list", "Did you mean 'kcli topics --list'?"),
         ("frobnicate", "Try 'kcli --help'."),
         ("topics erase orders", "Name an action before it: list, describe, create, alter, delete."),

@@ -232,7 +232,7 @@ def test_an_old_spelling_works_with_a_notice():
         ("topics --delete --topic orders pays", "Try 'kcli topics --help'."),
         ("topics delete ''", "Is it a variable that is not set?"),
         ("topics -b a:1 undo", "undo comes first, before all options."),
-        ("consume orders -o 5", "Add -p N. For all partitions: --from-offset 5"),
+        ("console-consumer --topic orders --offset 5", "Add -p N. For all partitions: --from-offset 5"),
         ("topics dlete orders", "Did you mean delete?"),
         ("brokers -p 3", "-p is short for --partition, which this command does not have."),
         ("topics list -o wide", "-o is short for --offset, which this command does not have. For JSON, write --json."),

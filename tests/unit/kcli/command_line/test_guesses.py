@@ -51,6 +51,18 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("describe group billing", "groups describe --group billing"),
         ("group lag billing -w", "lag --group billing --watch"),
         ("cluster info", "brokers"),
+        ("list-topics --filter pay", "topics --list --topic .*pay.*"),
+        ("configs get orders retention.ms", "configs --describe --topic orders --only retention.ms"),
+        ("configs describe broker 1 --defaults", "configs --describe --broker 1 --all"),
+        ("config set orders retention.ms 1d", "configs --alter --topic orders --add-config retention.ms=1d"),
+        ("topics alter orders --config a=1", "configs --alter --topic orders --add-config a=1"),
+        ("topics describe orders --partitions", "topics --describe --topic orders"),
+        ("topic tail orders -n 3", "console-consumer --topic orders --last 3"),
+        ("consume orders --last 2 -f", "console-consumer --topic orders --last 2 --follow"),
+        ("search orders 4711 -i", "console-consumer --topic orders --grep 4711 --until latest --ignore-case"),
+        ("groups billing", "groups describe --group billing"),
+        ("group seek billing start", "groups reset --group billing --to start"),
+        ("reset offset orders -g billing --oldest", "groups reset --group billing --topic orders --to earliest"),
     ],
 )
 def test_a_guess_with_a_clear_meaning_works(guess, line):
@@ -63,6 +75,8 @@ def test_a_guess_with_a_clear_meaning_works(guess, line):
     [
         ("topics consume --describe", {"action": "describe", "topic": "consume"}),
         ("topics ls describe", {"action": "describe", "topic": "ls"}),
+        ("consume orders --last 2 -f k=%k", {"format": "k=%k", "follow": False}),
+        ("configs describe topic", {"topic": "topic"}),
         ("lag list", {"group": ("list",)}),
         ("consume orders -o 5 -p 0 --format json", {"offset": "5", "format": "json", "output": "text"}),
     ],
@@ -75,7 +89,7 @@ def test_a_line_that_had_a_meaning_keeps_it(line, values):
     ("guess", "advice"),
     [
         ("topics purge orders", "To delete all records: kcli delete-records TOPIC --before latest"),
-        ("search orders 4711", "To search: kcli consume TOPIC --grep TEXT --until latest"),
+        ("find 4711", "To search: kcli consume TOPIC --grep TEXT --until latest"),
         ("consume orders --latest", "For the latest records: --newest N"),
         ("produce orders -l lines.txt", "For a record for each line: < FILE. For one record: --file FILE."),
         (
@@ -100,6 +114,7 @@ def test_guesses_are_free_spellings_that_stand_for_existing_ones():
             assert (meant - options.keys(), taken) == (set(), set()), name
     assert not guesses.COMMANDS.keys() & {*cli.COMMANDS, *conventions.ALIASES}
     lines = [*guesses.COMMANDS.values(), *(line for phrases in guesses.PHRASES.values() for line in phrases.values())]
+    lines = [line for line in lines if line not in ("{}", "configs unset")]
     assert [line for line in lines if parse(f"{line} --help").command is None] == []
 
 
