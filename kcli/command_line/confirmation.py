@@ -107,7 +107,8 @@ def ask(question: str, *, where: str | None = None, subject: Subject | None = No
 
     def read_answer() -> bool:
         with prompts.on_terminal():
-            return click.confirm(text, err=err or not sys.stdout.isatty())
+            wrapped = fit_notice(f"{text} [y/N]:")
+            return click.confirm(wrapped, prompt_suffix=" ", show_default=False, err=err or not sys.stdout.isatty())
 
     return _await_answer(read_answer, subject, where)
 

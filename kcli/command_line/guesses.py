@@ -20,6 +20,7 @@ COMMANDS = {
     "contexts": "context",
     "offsets": "get-offsets",
     "consumers": "groups",
+    "query": "sql",
     "count": "topics list --sizes",
     "partitions": "topics describe",
     "-V": "--version",
@@ -34,10 +35,10 @@ COMMANDS = {
 # Other words for actions. Each also works before the command, as in kafkactl's "describe topic".
 VERBS = {
     **dict.fromkeys(("list", "ls"), "list"),
-    **dict.fromkeys(("describe", "desc", "show", "info", "get"), "describe"),
+    **dict.fromkeys(("describe", "desc", "show", "info", "get", "inspect"), "describe"),
     **dict.fromkeys(("create", "add", "new"), "create"),
     **dict.fromkeys(("alter", "set", "edit", "update"), "alter"),
-    **dict.fromkeys(("delete", "del", "rm", "remove"), "delete"),
+    **dict.fromkeys(("delete", "del", "rm", "remove", "drop"), "delete"),
     **dict.fromkeys(("reset", "seek", "rewind"), "reset"),
 }
 _GROUP_PHRASES = {"lag": "lag", "reset": "groups reset", "members": "groups describe --members"}
@@ -60,13 +61,13 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
         "list": "configs describe",
         "describe": "configs describe",
         "alter": "configs alter",
-        "delete": "configs unset",
+        **dict.fromkeys(("delete", "reset"), "configs unset"),
     },
     "groups": {
         **_GROUP_PHRASES,
         **{action: f"groups {action}" for action in ("list", "describe", "delete")},
         **{action: f"consumer-groups {action}" for action in ("reset-offsets", "delete-offsets", "copy")},
-        "offsets": "groups describe",
+        **dict.fromkeys(("offsets", "status"), "groups describe"),
         "--describe": "groups describe",
         "--delete": "groups delete",
     },
@@ -75,7 +76,7 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
         **{action: f"consumer-groups {action}" for action in ("list", "describe", "delete")},
     },
     "brokers": {"list": "brokers", "describe": "brokers"},
-    "cluster": {"describe": "brokers", "metadata": "brokers", "brokers": "brokers", "health": "doctor"},
+    "cluster": {**dict.fromkeys(("describe", "metadata", "brokers", "nodes"), "brokers"), "health": "doctor"},
     "acls": {"list": "acls list", "create": "acls add"},
     "schemas": {"list": "schemas list", "describe": "schemas show"},
     "context": {"list": "context list", "current": "context list", "create": "context set", "delete": "context delete"},
@@ -149,7 +150,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("--beginning", "--earliest", "--from-start", "--from-earliest"), "--from-beginning"),
         **dict.fromkeys(("--from", "--start", "--from-time", "--from-timestamp", "--after"), "--since={}"),
         **dict.fromkeys(("--to", "--end", "--to-time", "--to-timestamp", "--before"), "--until={}"),
-        **dict.fromkeys(("--search", "--filter", "--contains"), "--grep={}"),
+        **dict.fromkeys(("--search", "--filter", "--contains", "--match"), "--grep={}"),
         **{
             f"--{verb}{part}{plural}": _PRINT.format(part)
             for verb in ("print-", "show-", "with-")
@@ -171,14 +172,14 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--partitions": "--partition={}",
         "--timeout": "--timeout-ms={}",
         "--read-committed": "--isolation-level=read_committed",
-        "-G": "--group={}",
+        **dict.fromkeys(("-G", "--group-id"), "--group={}"),
         "-i": "--ignore-case",
     },
     "console-producer": {
         **dict.fromkeys(_KEY_SEPARATOR, _PARSE_KEY + " --reader-property=key.separator={}"),
         **dict.fromkeys(("-v", "-m", "--message"), "--value={}"),
         **dict.fromkeys(("--tombstone", "--null-value", "--delete"), "--null"),
-        **dict.fromkeys(("-z", "--compression"), "--compression-codec={}"),
+        **dict.fromkeys(("-z", "--compression", "--codec"), "--compression-codec={}"),
         "--parse-key": _PARSE_KEY,
         "--headers": "--header={}",
         "--acks": "--request-required-acks={}",
@@ -192,12 +193,15 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("--retention", "--retention-ms"), "--config=retention.ms={}"),
         **dict.fromkeys(("--compact", "--compacted"), "--config=cleanup.policy=compact"),
         **dict.fromkeys(("-l", "-v", "--long", "--size", "--verbose", "--detailed", "--details"), "--sizes"),
+        **dict.fromkeys(("--wide", "--offsets", "--count"), "--sizes"),
         **dict.fromkeys(("-a", "-i", "--all", "--include-internal"), "--internal"),
         **dict.fromkeys(("--urp", "--under-replicated"), "--under-replicated-partitions"),
         **dict.fromkeys(("--no-internal", "--hide-internal"), "--exclude-internal"),
         **dict.fromkeys(("--filter", "--grep", "--search"), "--topic=.*{}.*"),
         **dict.fromkeys(("--min-isr", "--min-insync-replicas"), "--config=min.insync.replicas={}"),
         "--name": "--topic={}",
+        "--prefix": "--topic={}.*",
+        "--retention-bytes": "--config=retention.bytes={}",
         "--cleanup-policy": "--config=cleanup.policy={}",
         "--unavailable": "--unavailable-partitions",
     },
@@ -234,6 +238,7 @@ OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("--latest", "--newest-first", "--reverse"), "For the latest records: --newest N"),
         **dict.fromkeys(("-r", "--regex"), "For topics: --include REGEX. For keys: --key-regex REGEX."),
         **dict.fromkeys(("--pretty", "--pretty-print"), "To indent JSON values, pipe them into jq."),
+        "--raw": "Values are printed as they are. To skip decoding by a schema: --value-format bytes",
         "--value": "To search values: --grep TEXT",
     },
     "console-producer": {
@@ -243,6 +248,8 @@ OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
         "--timestamp": 'A line of --input json can have one: {"timestamp": 1769860800000, "value": "a"}',
     },
     "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": "To skip the prompt: --yes"},
+    "delete-records": {"--all": "For all records: --before latest"},
+    "consumer-groups": {"--to": "Type: kcli groups reset GROUP --to earliest"},
     "groups": dict.fromkeys(("-t", "--topic"), "For the groups of a topic: kcli lag -t TOPIC"),
     "groups reset": dict.fromkeys(("-p", "--partition", "--partitions"), "Add partitions to the topic: -t orders:0,1"),
 }
@@ -262,7 +269,7 @@ WORD_HINTS: Mapping[str, Mapping[str, str]] = {
             ("copy", "clone", "rename"), "To copy a topic: kcli copy --topic TOPIC --to-topic NEW --create"
         ),
     },
-    "configs": dict.fromkeys(("unset", "reset"), "Type: kcli configs alter TOPIC --delete-config NAME"),
+    "configs": {"unset": "Type: kcli configs alter TOPIC --delete-config NAME"},
 }
 
 

@@ -70,6 +70,14 @@ def parse_timestamp(text: str, now_ms: int) -> TypedTimestamp | None:
     return TypedTimestamp(max(ms, 0), has_zone=parts["zone"] is not None, is_before_1970=ms < 0)
 
 
+def parse_end(text: str, now_ms: int, start_ms: int) -> TypedTimestamp | None:
+    """The end of a range. A time of day that would be before its start is the next one after it: 09:00 to 17:00."""
+    end = parse_timestamp(text, now_ms)
+    if end is not None and end.ms <= start_ms and re.match(TIME_OF_DAY, text, re.ASCII):
+        return _informal_time(text, start_ms + DAY_MS)
+    return end
+
+
 def doubtful_number(number: int, offset_option: str | None = None) -> DoubtfulNumber | None:
     """Why a number is hardly meant as a time in ms: that is in 1970 or centuries away, or its digits spell a date.
 

@@ -3,9 +3,10 @@
 import html
 import json
 import random
-import subprocess
+import shlex
 from pathlib import Path
 
+from kcli.command_line.printing import RED
 from tests.support.browser import launch, open_tab
 from tests.support.monitor_page import running_monitor
 from tests.support.pages import ROOT
@@ -17,15 +18,17 @@ ORDERS = 3000
 RATES = (400, 900, 1500, 700, 1000)
 
 SESSION = (
-    "kcli consume orders --last 1",
-    'kcli sql "SELECT value.status, count(*) AS orders FROM orders GROUP BY 1 ORDER BY 2 DESC"',
+    "kcli topics list --sizes",
+    "kcli consume orders --key 1042 --newest 1",
     "kcli lag billing",
     "kcli cluster kill 2",
+    "kcli topics describe orders",
     "kcli doctor brokers",
 )
+COLUMNS = 80
 # In pixels, for a font of 14.
 LINE_HEIGHT, CHARACTER_WIDTH, MARGIN = 19, 8.5, 16
-COMMAND_COLOUR, OUTPUT_COLOUR = "#7ee787", "#e6edf3"
+COMMAND_COLOUR, OUTPUT_COLOUR, ALARM_COLOUR = "#7ee787", "#e6edf3", "#ff7b72"
 
 
 def fill(shell: Shell) -> None:
@@ -59,23 +62,18 @@ def picture_of_the_page(shell: Shell) -> None:
 def picture_of_a_terminal(shell: Shell) -> None:
     lines = []
     for command in SESSION:
-        try:
-            output = shell.output(command)
-        except subprocess.CalledProcessError as error:
-            # The doctor's exit code for findings.
-            if error.returncode != 2:
-                raise
-            output = error.output
-        lines += [f"$ {command}", *output.expandtabs().splitlines(), ""]
+        # script(1) gives the command a terminal. The doctor exits with 2 for its findings.
+        on_terminal = f"COLUMNS={COLUMNS} TERM=xterm NO_COLOR= script -qec {shlex.quote(command)} /dev/null < /dev/null"
+        lines += [f"$ {command}", *shell.output(f"{on_terminal} || [ $? = 2 ]").splitlines(), ""]
     (PICTURES / "terminal.svg").write_text(terminal_svg(lines[:-1]))
 
 
 def terminal_svg(lines: list[str]) -> str:
-    width = round(max(map(len, lines)) * CHARACTER_WIDTH) + 2 * MARGIN
+    width = round(COLUMNS * CHARACTER_WIDTH) + 2 * MARGIN
     height = len(lines) * LINE_HEIGHT + 2 * MARGIN
     texts = [
         f'<text x="{MARGIN}" y="{MARGIN + number * LINE_HEIGHT - 5}" xml:space="preserve"'
-        f' fill="{COMMAND_COLOUR if line[0] == "$" else OUTPUT_COLOUR}">{html.escape(line, quote=False)}</text>\n'
+        f' fill="{COMMAND_COLOUR if line[0] == "$" else OUTPUT_COLOUR}">{svg_text(line)}</text>\n'
         for number, line in enumerate(lines, 1)
         if line
     ]
@@ -84,6 +82,11 @@ def terminal_svg(lines: list[str]) -> str:
         ' font-family="Menlo, Consolas, DejaVu Sans Mono, monospace" font-size="14">\n'
         f'<rect width="100%" height="100%" rx="8" fill="#161b22"/>\n{"".join(texts)}</svg>\n'
     )
+
+
+def svg_text(line: str) -> str:
+    start, end = RED.split("{}")
+    return html.escape(line, quote=False).replace(start, f'<tspan fill="{ALARM_COLOUR}">').replace(end, "</tspan>")
 
 
 def main() -> None:

@@ -335,7 +335,8 @@ def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str
     if request.from_beginning:
         merged["auto.offset.reset"] = "earliest"
     has_start = any(bound is not None for bound in (request.since, request.from_offset))
-    if has_start or request.has_end or (request.offset or "").startswith((*plan.TIME_PREFIXES, "-")):
+    has_start |= request.has_end and request.offset is None
+    if has_start or (request.offset or "").startswith((*plan.TIME_PREFIXES, "-")):
         # After records were deleted, the rest is still read.
         merged.setdefault("auto.offset.reset", "earliest")
     return merged

@@ -49,7 +49,9 @@ class ReadRange:
         key: bytes | None = None,
     ) -> None:
         self._start = start
-        self._end_ms = None if until_time is None else parse_time(until_time, offset_option="--until-offset")
+        self._end_ms: int | None = None
+        if until_time is not None:
+            self._end_ms = parse_time(until_time, offset_option="--until-offset", start=start.when)
         self._until_offset = until_offset
         self._until_end, self._committed = until_end, committed
         self._time_ms = parse_time(start.when, offset_option="--from-offset") if start.when else 0

@@ -6,6 +6,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ElectionPreview
 from kcli.errors import Refused, exception_class
 from kcli.text.java import partition_order
+from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
 
 UNCLEAN = "Records that these replicas lack are lost for good; the offline replicas may have them."
@@ -48,7 +49,8 @@ def preview(election_type: str, preview: ElectionPreview) -> str:
     """What an election would do."""
     lines = turns(preview)
     lines.append(
-        f"{len(preview.turns)} leader(s) would change in a leader election ({election_type}); nothing was changed."
+        f"{count_with_s(len(preview.turns), 'leader')} would change in a leader election ({election_type}); "
+        "nothing was changed."
     )
     return "".join(f"{line}\n" for line in lines)
 

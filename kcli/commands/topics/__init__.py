@@ -331,6 +331,8 @@ def delete(admin: Admin, request: TopicsRequest) -> Report:
     chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
     _raise_first_refusal(change.delete(admin, chosen))
     text = render.deleted(topics, dry_run=request.dry_run) if _reports_change(request) else ""
+    if not topics and options.shows_terminal_view():
+        text = f"No topic matches '{request.topic}'.\n"
     return Report(text, {"deleted": names, "dryRun": request.dry_run})
 
 

@@ -59,7 +59,7 @@ def parse_bounds(
     else:
         since_ms = parse_time(since or "", changes=changes, offset_option=from_option)
     if until is not None and until.strip().lower() != "latest":
-        until_ms = parse_time(until, changes=changes, offset_option=until_option)
+        until_ms = parse_time(until, changes=changes, offset_option=until_option, start=since)
     if since_ms is not None and until_ms is not None and since_ms >= until_ms:
         raise Setup(f"--since {since} is not before --until {until}", "No record can be between them.")
     check_last(last)
@@ -79,13 +79,16 @@ def check_last(count: int | None) -> None:
         raise Setup(f"--last {count} is not a number of records", "Write it as --last 100.")
 
 
-def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None) -> int:
+def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None, start: str | None = None) -> int:
     """Parse a time, and print notes about it. Raises Setup.
 
     changes        the time decides what is written or deleted: a number in another unit is rejected, not warned of
     offset_option  the option of the command that takes an offset instead
+    start          the start of the range as it was typed, if this is its end
     """
-    moment = timestamps.parse_timestamp(text, options.now_ms())
+    now_ms = options.now_ms()
+    start_time = timestamps.parse_timestamp(start, now_ms) if start else None
+    moment = timestamps.parse_end(text, now_ms, start_time.ms if start_time else 0)
     if moment is None:
         raise Setup(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
     options.check_timestamp(text, moment, changes=changes, offset_option=offset_option)

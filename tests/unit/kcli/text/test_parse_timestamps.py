@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli.text.format_timestamps import format_utc, timestamp_notes
-from kcli.text.parse_timestamps import doubtful_number, doubtful_text, parse_timestamp
+from kcli.text.parse_timestamps import doubtful_number, doubtful_text, parse_end, parse_timestamp
 from kcli.text.typed_timestamp import TypedTimestamp
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -38,6 +38,12 @@ def test_iso_timestamps_are_parsed(ms: int, zone_minutes: int) -> None:
 )
 def test_times_as_people_say_them_are_shown_as_they_were_read(text: str, utc: str) -> None:
     assert timestamp_notes(text, parse_timestamp(text, NOW), NOW, 0) == (f"{text} is read as {utc}.",)
+
+
+def test_a_time_of_day_that_ends_a_range_comes_after_its_start() -> None:
+    start_ms = parse_timestamp("21:00", NOW).ms
+    ends = [format_utc(parse_end(text, NOW, start_ms).ms, "minutes") for text in ("22:00", "23:00", "yesterday")]
+    assert ends == ["2023-11-14T22:00Z", "2023-11-14T23:00Z", "2023-11-13T00:00Z"]
 
 
 def test_a_time_of_day_is_in_utc_and_the_notes_say_how_to_write_local_time() -> None:

@@ -20,6 +20,7 @@ from tests.support.waiting import until
     [
         ("--from-beginning --until latest", range(20)),
         ("--until latest", range(20)),
+        ("--partition 0 --offset 99 --until latest", []),
         ("--since latest --until latest", []),
         ("--from-beginning --max-messages 3", range(3)),
         ("--from-beginning --max-messages 0", []),
