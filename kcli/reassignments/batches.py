@@ -18,7 +18,7 @@ from kcli.reassignments.observer import Observer
 from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan import checks, disk_order, entries, first_look, reconcile, throttle_claims
 from kcli.reassignments.plan.auto_throttle import AutoThrottle
-from kcli.reassignments.plan.copies import Copy, busiest_writes, throttle_warnings
+from kcli.reassignments.plan.copies import Copy, busiest_writes, duration_notice, throttle_warnings
 from kcli.reassignments.plan.copies_in_flight import partition_sizes
 from kcli.reassignments.plan.next_batch import Pace
 from kcli.reassignments.plan.reconcile import Goal, RunState
@@ -85,6 +85,7 @@ def carry_out(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task:
     """Carry out a plan, or the rest of it. Raises Failure: it does not fit the cluster, or the user does not agree."""
     job = Job(admin, plan, options, task)
     if task.dry_run:
+        job.show_duration()
         return dry_runs.report(job.planned_changes())
     job.measure_write_rates()
     job.ask_user()
@@ -229,10 +230,17 @@ class Job:
         if self._options.throttle >= 0:
             for warning in throttle_warnings(self._copies.values(), self._options.throttle):
                 print_message(f"Warning: {warning}")
+        if self._task.title is not None:
+            self.show_duration()
         if self._task.title is None or self._task.yes or not prompts.can_prompt():
             return
         if not ask("Carry it out?", subject=Subject(self._admin, {topic for topic, _ in self._first.partitions})):
             raise Setup("Nothing was changed.")
+
+    def show_duration(self) -> None:
+        throttle, pace = self._options.throttle, self._options.pace
+        if throttle > 0 and (notice := duration_notice(self._copies.values(), throttle, pace.moves_per_broker)):
+            print_message(notice)
 
     def _show_moves(self, title: str) -> None:
         moves = [

@@ -205,7 +205,12 @@ def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]
     has_directory_rate = any(key.config == throttles.DIRECTORY_RATE for key in claims)
     relocating = {broker for _, _, broker in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
     changes, in_use = throttle_claims.release_claims(claims, partitions, configs, moves, relocating)
-    failures: dict[ConfigKey, Failure] = {**change_throttles(admin, changes)}
+    # A service that has rejected a throttle also rejects its deletion. Then nothing is left to clear.
+    failures: dict[ConfigKey, Failure] = {
+        key: refusal
+        for key, refusal in change_throttles(admin, changes).items()
+        if configs.get(key) is not None or is_transient(refusal)
+    }
     for key in claims.keys() - configs.keys():
         is_broker = key.kind == "broker"
         if is_broker and int(key.name) in silent:

@@ -146,3 +146,19 @@ def test_a_deleted_topic_without_replicas_returns_with_the_default(services: Ser
         services.output("event-hubs", command)
     assert services.data("kafka", "topics describe refunds")["topics"][0]["replicationFactor"] == 3
     services.output("kafka", "topics delete refunds --yes")
+
+
+def test_partitions_move_where_there_are_no_throttles_and_no_elections(services: Services) -> None:
+    def plan(*replicas: int) -> None:
+        rows = [{"topic": "tiered", "partition": 0, "replicas": replicas}]
+        (services.work / "plan.json").write_text(json.dumps({"version": 1, "partitions": rows}))
+
+    services.output("kafka", "topics create tiered --replica-assignment 0:1")
+    plan(1, 0)
+    services.output("redpanda", "reassign apply plan.json --yes --interval 50")
+    plan(1, 2)
+    for command in ("apply plan.json --yes", "--execute --reassignment-json-file plan.json"):
+        result = services.call("redpanda", f"reassign {command} --throttle 1000000")
+        printed = (result.stdout + result.stderr).decode()
+        assert (result.returncode, "takes no throttle" in printed, "not cleared" in printed) == (1, True, False)
+    services.output("kafka", "topics delete tiered --yes")

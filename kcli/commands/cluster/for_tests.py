@@ -1,6 +1,5 @@
 """kcli cluster compact, reset, wait: what the tests of an application need instead of a sleep."""
 
-import sys
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
@@ -11,6 +10,7 @@ from kcli.cluster.node_folder import PAUSED, RUNNING
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import ask
 from kcli.command_line.conventions import NOTHING_CHANGED
+from kcli.command_line.prompts import can_prompt
 from kcli.commands.cluster import cluster_folder
 from kcli.commands.cluster.cluster_folder import (
     approve_change,
@@ -110,7 +110,7 @@ def reset(
         return dry_runs.report(_planned_reset(cluster, has_manifest=initial_manifest is not None))
     approve_change(cluster)
     with cluster.locked():
-        if not yes and sys.stdin.isatty() and not ask(f"Delete {RESET_LOSSES}?", where=cluster.path):
+        if not yes and can_prompt() and not ask(f"Delete {RESET_LOSSES}?", where=cluster.path):
             raise Setup(NOTHING_CHANGED)
         revived = reset_cluster(cluster, timeout_s)
         if initial_manifest:

@@ -1,6 +1,5 @@
 """kcli cluster up, down, wipe: a local cluster as a whole."""
 
-import sys
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
@@ -17,6 +16,7 @@ from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import ask
 from kcli.command_line.printing import terminal_columns
+from kcli.command_line.prompts import can_prompt
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
@@ -252,7 +252,7 @@ def wipe(dry_run: bool, yes: bool, path: str | None) -> Report:
             )
         if dry_run:
             return dry_runs.report([f"remove {cluster.path} with all its data"])
-        if not yes and sys.stdin.isatty() and not ask("Remove the cluster and all its data?", where=cluster.path):
+        if not yes and can_prompt() and not ask("Remove the cluster and all its data?", where=cluster.path):
             raise click.Abort
         external_directories = cluster.external_directories()
         cluster.remove()

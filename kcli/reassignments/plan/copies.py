@@ -16,13 +16,16 @@ from typing import Literal, NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
-from kcli.text.units import format_size
+from kcli.text.units import format_duration, format_size
 
 MOVES_PER_BROKER = 5
 # One fetch copies a partition below this size, so it does not count against the moves of a broker.
 SMALL_BYTES = 1_000_000
 # The share of a throttle that writes may take up before further partitions have to wait.
 MAX_WRITE_SHARE = 0.5
+SHORT_COPY_S = 60
+# Nobody means a throttle below this many bytes per second.
+TINY_THROTTLE = 10_000
 MAX_NAMED = 5
 
 # A broker, and one of the three ways that its throttle limits: out, in, and between its own log directories.
@@ -178,6 +181,17 @@ def throttle_warnings(copies: Collection[Copy], throttle: int) -> Iterator[str]:
             f"this may never end {limit}: {_write_rates(doubtful)}, and Apache Kafka counts the traffic to all "
             f"followers against the throttle. {advice}"
         )
+
+
+def duration_notice(copies: Iterable[Copy], throttle: int, moves_per_broker: int) -> str | None:
+    """How long a throttle makes these copies take, unless that is short. A tiny one may be meant in another unit."""
+    seconds = copy_seconds(copies, throttle, moves_per_broker)
+    if seconds is None or seconds < SHORT_COPY_S:
+        return None
+    notice = f"At a throttle of {format_size(throttle)}/s, this takes at least {format_duration(seconds)}."
+    if throttle < TINY_THROTTLE:
+        return f"Warning: {notice} --throttle is in bytes per second: did you mean {throttle}MB?"
+    return notice
 
 
 def joint_throttle_warnings(copies: Sequence[Copy], throttle: int) -> list[str]:

@@ -1,6 +1,12 @@
 """What copies demand of a throttle while producers write."""
 
-from kcli.reassignments.plan.copies import Copy, copy_seconds, joint_throttle_warnings, throttle_warnings
+from kcli.reassignments.plan.copies import (
+    Copy,
+    copy_seconds,
+    duration_notice,
+    joint_throttle_warnings,
+    throttle_warnings,
+)
 
 MB = 1_000_000
 
@@ -11,6 +17,15 @@ def copy(index=0, *, leader=1, to=(4,), followers=0, size=100 * MB, write_rate=0
 
 def test_only_the_rest_of_the_throttle_shortens_a_move():
     assert [copy_seconds([copy(write_rate=rate * MB)], 10 * MB) for rate in (0, 5, 9, 10)] == [10, 20, 100, None]
+
+
+def test_a_long_duration_is_announced_and_a_tiny_throttle_doubted():
+    assert [duration_notice([copy()], throttle, 5) for throttle in (10 * MB, MB, 1000)] == [
+        None,
+        "At a throttle of 1.0 MB/s, this takes at least 1m 40s.",
+        "Warning: At a throttle of 1.0 kB/s, this takes at least 1d 3h. "
+        "--throttle is in bytes per second: did you mean 1000MB?",
+    ]
 
 
 def test_partitions_that_move_together_share_the_rest():
