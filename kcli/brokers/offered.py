@@ -4,10 +4,11 @@ Services that speak Kafka's protocol lack some APIs, and forbid others to every 
 and nothing that the user does would change it. A command that can do without the answer continues, and exits with 0.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TypeVar
 
 from kcli.client.admin import Admin
+from kcli.client.model import Topic
 from kcli.errors import Failure, Refused
 from kcli_protocol.errors import ErrorCode
 
@@ -26,6 +27,12 @@ def is_not_offered(admin: Admin, failure: Failure) -> bool:
         except Failure:
             return False  # the first failure is reported, since its cause remains unknown
     return failure.code in NOT_OFFERED
+
+
+def require_replicas(topics: Iterable[Topic], consequence: str) -> None:
+    """Raise Failure if the cluster does not report the replicas of these topics."""
+    if any(not partition.replicas for topic in topics for partition in topic.partitions):
+        raise Failure(f"This cluster does not report the replicas of its partitions, so {consequence}.")
 
 
 def real_failures(admin: Admin, failed: Mapping[Item, Refused]) -> dict[Item, Refused]:

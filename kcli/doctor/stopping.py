@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Sequence, Set
 from typing import NamedTuple
 
 from kcli.brokers import outage_text
+from kcli.brokers.offered import require_replicas
 from kcli.brokers.plan.outages import UNRELIABLE_VOTER_MS, Outage, predict_outage, rules_from_settings, silent_voters
 from kcli.client.connection import Connection
 from kcli.command_line import options
@@ -123,9 +124,8 @@ def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str], dea
     if snapshot.unknown and not snapshot.has_no_controller:
         part, reasons = next(iter(snapshot.unknown.items()))
         raise Failure(f"The {part} could not be read, so the answer is unknown: {reasons[0]}")
-    if any(not partition.replicas for _, partition in snapshot.partitions):
-        raise Failure("This cluster does not report the replicas of its partitions, so the answer is unknown.")
     topics = [description.topic for description in snapshot.topics or ()]
+    require_replicas(topics, "the answer is unknown")
     rules = {topic.name: rules_from_settings(snapshot.topic_settings.get(topic.name, {})) for topic in topics}
     # Brokers before Kafka 4.0 do not list those that are down.
     brokers = {broker.id for broker in snapshot.brokers}.union(*(row.replicas for _, row in snapshot.partitions))

@@ -1,12 +1,11 @@
 """Where the replicas of a cluster are, how large and how busy they are, and how full the disks."""
 
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Set
 
-from kcli.brokers.offered import is_not_offered
+from kcli.brokers.offered import require_replicas
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import Broker, Partition, TopicPartition
-from kcli.errors import Refused
 from kcli.reassignments import queries
 from kcli.reassignments.model import ClusterLayout, Release, ReplicaLayout
 from kcli.reassignments.plan.controller_rules import release_of
@@ -21,7 +20,8 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     window_ms  the time over which write rates are measured; None: leave them unknown, which saves time
     """
     cluster, topics = admin.describe_cluster(), admin.describe_topics()
-    log_dirs = _offered_log_dirs(admin, [broker.id for broker in cluster.brokers])
+    require_replicas(topics, "nothing can be planned")
+    log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
     partitions = {(topic.name, partition.id): partition for topic in topics for partition in topic.partitions}
     leaders = {key: partition.leader for key, partition in partitions.items()}
     answering = {key: leader for key, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
@@ -34,16 +34,6 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     )
     leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
     return ClusterLayout(cluster.id, layout, leaderless)
-
-
-def _offered_log_dirs(admin: Admin, brokers: Sequence[int]) -> LogDirs:
-    """Managed services often do not describe their log directories. Sizes and disks are then unknown."""
-    try:
-        return queries.describe_log_dirs(admin, brokers)
-    except Refused as refused:
-        if not is_not_offered(admin, refused):
-            raise
-        return dict.fromkeys(brokers)
 
 
 def query_release(admin: Admin) -> Release:

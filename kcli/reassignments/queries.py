@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterable, Mapping
 
+from kcli.brokers.offered import is_not_offered
 from kcli.changes.outcomes import UNCERTAIN
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic, TopicPartition
@@ -64,12 +65,14 @@ def with_topic_ids(admin: Admin, plan: ReassignmentPlan) -> ReassignmentPlan:
 
 
 def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:
-    """The log directories of brokers; None for a broker that cannot be reached."""
+    """The log directories of brokers; None for a broker that cannot be reached, or does not offer them."""
     log_dirs: dict[int, tuple[LogDirectory, ...] | None] = {}
     for broker in sorted({*brokers}):
         try:
             log_dirs[broker] = admin.describe_log_dirs(broker)
-        except Unreachable:
+        except (Refused, Unreachable) as failure:
+            if isinstance(failure, Refused) and not is_not_offered(admin, failure):
+                raise
             log_dirs[broker] = None
     return log_dirs
 

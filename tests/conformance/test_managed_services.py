@@ -28,7 +28,7 @@ class Services:
     def __init__(self, cluster: Cluster, imitations: dict[str, Imitation], work: Path) -> None:
         self.imitations = imitations
         self.addresses = {name: imitation.bootstrap for name, imitation in imitations.items()}
-        self.addresses["kafka"] = cluster.bootstrap
+        self.addresses["kafka"] = cluster.brokers[0].bootstrap
         self.work = work
 
     def call(self, service: str, command: str) -> "subprocess.CompletedProcess[bytes]":

@@ -2,6 +2,7 @@
 
 import random
 
+from kcli.brokers.offered import require_replicas
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ReassignmentPlan
 from kcli.command_line.printing import print_safely
@@ -41,6 +42,7 @@ def generate(
         topics = queries.describe_topics(admin, parse_topics(document))
         if not topics:
             print_safely(f"{topics_file} names no topics. {TOPICS_EXAMPLE}", err=True)
+    require_replicas(topics, "nothing can be planned")
     replicas = replicas_by_partition(topics)
     cluster = admin.describe_cluster()
     for broker in sorted({*(chosen_brokers or ())} - {broker.id for broker in cluster.brokers}):

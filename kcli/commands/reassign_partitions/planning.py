@@ -1,6 +1,5 @@
 """What all planners share: their options, and the way from a cluster or a snapshot to a plan that is carried out."""
 
-import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import wraps
 from typing import NamedTuple
@@ -16,6 +15,7 @@ from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
+from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.errors import Failure, Refused, Usage
@@ -119,7 +119,7 @@ class PlanOptions(NamedTuple):
             raise Usage(f"{flag} does not go with --snapshot", "Use --plan-file FILE, and 'kcli reassign apply FILE'.")
         if self.add_brokers:
             raise Usage(f"{flag} does not go with --add-brokers", "Start the new brokers, and plan again without it.")
-        if not self.yes and not sys.stdin.isatty():
+        if not self.yes and not can_prompt():
             advice = "Use --yes, or --plan-file FILE to read it first."
             raise Usage("There is no terminal to ask for confirmation", advice)
 

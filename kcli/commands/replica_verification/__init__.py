@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli.brokers.offered import require_replicas
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import EARLIEST, LATEST
@@ -154,16 +155,11 @@ def _replicas(admin: Admin, expression: str) -> dict[TopicPartition, tuple[int, 
         pattern = re.compile(text)
     except re.error as error:
         raise Failure(f"{text} is an invalid regex") from error
-    replicas = {
-        (topic.name, partition.id): partition.replicas
-        for topic in admin.describe_topics()
-        if pattern.fullmatch(topic.name)
-        for partition in topic.partitions
-    }
+    topics = [topic for topic in admin.describe_topics() if pattern.fullmatch(topic.name)]
+    require_replicas(topics, "they cannot be compared")
+    replicas = {(topic.name, partition.id): partition.replicas for topic in topics for partition in topic.partitions}
     if not replicas:
         raise Failure(NO_TOPICS)
-    if not all(replicas.values()):
-        raise Failure("This cluster does not report the replicas of its partitions, so they cannot be compared.")
     return {key: replicas[key] for key in partition_order(replicas)}
 
 
