@@ -193,9 +193,7 @@ def connect_to(
     if context is not None:
         context.meta[CLUSTER_OPTIONS] = target.options(*typed, controllers=controllers)
         cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
-        if not context.resilient_parsing:
-            connection = connection._replace(wait=waiting.broker_wait(context, connection.settings))
-        connection = protection.use_connection(connection)
+        connection = protection.use_connection(waiting.with_wait(connection))
     if request_trace.tracer is not None:
         request_trace.tracer.cluster = (f"--bootstrap-{'controller' if controllers else 'server'}", connection.named)
     if connection.settings:

@@ -219,40 +219,29 @@ TOOLS = {
 def script_output(failure: Failure) -> Layout | None:
     """What the script of this call prints for a failure, without advice. None: the same as kcli's own command."""
     name, *args = kafka_scripts.current_command()
-    if name not in TOOLS:
+    tool = TOOLS.get(name)
+    if tool is None:
         return None
-    tool = TOOLS[name]
-    topic = _value_of("--topic", args)
+    fields = {"topic": _value_of("--topic", args), "waited_ms": str(java.waited_ms(failure)), "record": ""}
     timeout = next((text for option, text in tool.timeouts.items() if option in args or not option), "")
-    waited_ms = java.waited_ms(failure)
-    exception = java.java_exception(failure, timeout.format(topic=topic, waited_ms=waited_ms), _no_client_message(name))
-    if exception is None:
-        if tool.default is None or isinstance(failure, Usage):
-            return None
+    exception = java.java_exception(failure, timeout.format_map(fields), _no_client_message(name))
+    if exception is None and tool.default and not isinstance(failure, Usage):
         exception = JavaException(tool.default, failure.original_message)
-    kinds = [*_kinds(failure, exception)]
-    layout = next((tool.special[kind] for kind in kinds if kind in tool.special), tool.layout)
-    if isinstance(failure, Usage) and layout.out:
-        layout = PLAIN
-    fields = {
-        "prefix": failure.message.removesuffix(exception.message).removesuffix(failure.original_message),
-        "whole": failure.message,
-        "args": " ".join(map(hide_secrets, args)),
-        "topic": topic,
-        "record": "",
-        "waited_ms": str(waited_ms),
-    }
-    log = _fill(NOT_AUTHENTICATED, exception, {}) if _is_not_authenticated(failure) else ""
-    if timeout == FIND_BROKERS and Kind.UNCONNECTED in kinds:
+    if exception is None:
+        return None
+    fields["prefix"] = failure.message.removesuffix(failure.original_message)
+    fields["whole"] = failure.message
+    fields["args"] = " ".join(map(hide_secrets, args))
+
+    layout = _choose_layout(tool, failure, exception)
+    client_log = _fill(NOT_AUTHENTICATED, exception, fields) if _is_not_authenticated(failure) else ""
+    if timeout == FIND_BROKERS and Kind.UNCONNECTED in _kinds(failure, exception):
         # The tool for share groups unwraps this exception.
         exception = NO_GROUP_BROKERS._replace(is_remote=name != "share-groups", cause=str(exception))
     out, err = (_fill(text, exception, fields) for text in layout)
-    # Without the prefix that kcli's own command has before it.
-    message = failure.original_message if failure.message.endswith(failure.original_message) else failure.message
-    own_message = "" if message in out + err else message
     if "--json" in args or _value_of("--output", args) not in ("", "text"):
         out, err = "", f"{out}\n{err}".strip()
-    return Layout(out, "\n".join(filter(None, (log, err, own_message))))
+    return Layout(out, "\n".join(filter(None, (client_log, err, _own_message(failure, out + err)))))
 
 
 def record_not_sent(topic: str, record: str, error_code: int, reason: str) -> str:
@@ -268,8 +257,21 @@ def consumer_timed_out() -> str:
 
 
 def _no_client_message(tool: str) -> str:
+    """What a tool says if it cannot create its client, which is a producer or a consumer if its name says so."""
     client = next((client for client in ("producer", "consumer") if client in tool and "groups" not in tool), None)
     return f"Failed to construct kafka {client}" if client else "Failed to create new KafkaAdminClient"
+
+
+def _choose_layout(tool: Tool, failure: Failure, exception: JavaException) -> Layout:
+    layout = next((tool.special[kind] for kind in _kinds(failure, exception) if kind in tool.special), tool.layout)
+    # No tool reports wrong options on standard output.
+    return PLAIN if isinstance(failure, Usage) and layout.out else layout
+
+
+def _own_message(failure: Failure, printed: str) -> str:
+    """kcli's message without the prefix of its command; nothing if it has been printed already."""
+    message = failure.original_message if failure.message.endswith(failure.original_message) else failure.message
+    return "" if message in printed else message
 
 
 def _kinds(failure: Failure, exception: JavaException) -> Iterator[Kind]:

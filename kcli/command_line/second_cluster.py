@@ -11,7 +11,7 @@ import click
 
 from kcli.client.connection import Connection, contexts, properties, target
 from kcli.client.transport import request_trace
-from kcli.command_line import cluster_names, connecting, suggestions
+from kcli.command_line import cluster_names, connecting, suggestions, waiting
 from kcli.errors import NO_BROKER, Failure, Setup
 from kcli.text import shell_commands
 
@@ -78,4 +78,5 @@ def named_cluster(
             raise Setup(f"{config} has no {target.BOOTSTRAP}", advice)
     connection = target.connection(bootstrap, config, (), context)
     connecting.check_settings(connection.settings, has_address=True)
+    connection = waiting.with_wait(connection)
     return NamedCluster(connection, target.options(bootstrap, config, (), context), label)

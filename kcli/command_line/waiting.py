@@ -6,16 +6,14 @@ tool waits. Otherwise a command fails at once.
 
 import math
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import click
 from click.core import ParameterSource
 
+from kcli.client.connection import Connection
 from kcli.command_line.jopt_simple import WAIT
 from kcli.command_line.kafka_scripts import is_script_call
-
-if TYPE_CHECKING:
-    from kcli.client.connection.broker_wait import BrokerWait
 
 API_TIMEOUT, MAX_BLOCK = "default.api.timeout.ms", "max.block.ms"
 
@@ -44,14 +42,17 @@ TIMEOUTS = {
 CONNECTION_TIMEOUT = "call_timeout_ms"
 
 
-def broker_wait(context: click.Context, configs: Mapping[str, str]) -> "BrokerWait | None":
-    """The wait of the running command, whose client has these configs; None if it does not wait."""
-    timeout_ms = context.meta[WAIT] * 1000 if WAIT in context.meta else _timeout_ms(context, configs)
+def with_wait(connection: Connection) -> Connection:
+    """The connection with the wait of the running command. A shell's completion never waits."""
+    context = click.get_current_context(silent=True)
+    if context is None or context.resilient_parsing:
+        return connection
+    timeout_ms = context.meta[WAIT] * 1000 if WAIT in context.meta else _timeout_ms(context, connection.settings)
     if timeout_ms is None:
-        return None
-    from kcli.client.connection.broker_wait import BrokerWait  # most calls do not wait
+        return connection
+    from kcli.client.connection.broker_wait import BrokerWait  # commands that open no socket do not need it
 
-    return BrokerWait(timeout_ms, for_names=WAIT in context.meta)
+    return connection._replace(wait=BrokerWait(timeout_ms, for_names=WAIT in context.meta))
 
 
 def _timeout_ms(context: click.Context, configs: Mapping[str, str]) -> float | None:

@@ -31,6 +31,8 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
     if stuck := [f"'{printable(group.group)}'" for group in state.groups if group.is_stuck]:
         groups = f"Groups {few_of(stuck)} do" if stuck[1:] else f"Group {stuck[0]} does"
         return f"{brokers_up}, and all replicas are in sync. {groups} not catch up."
+    if any(not partition.replicas for partition in state.poll.partitions):
+        return f"{brokers_up}. This cluster does not report its replicas."
     if any(group.lag and group.rate_out is None for group in state.groups):
         return f"{brokers_up}, and all replicas are in sync."
     return f"{brokers_up}, all replicas are in sync, and all groups keep up."

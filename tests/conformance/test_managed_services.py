@@ -110,6 +110,10 @@ def test_the_monitor_reports_no_failed_request(services: Services, service: str)
     assert "failed" not in services.output(service, "monitor --once")
 
 
+def test_the_monitor_does_not_call_unknown_replicas_in_sync(services: Services) -> None:
+    assert services.output("event-hubs", "monitor --once").startswith("3 brokers are up. This cluster does not report")
+
+
 def test_a_manifest_has_no_replicas_that_are_not_reported(services: Services) -> None:
     exported = services.output("event-hubs", "manifest export --topic orders")
     assert "orders: {partitions: 3}" in exported
