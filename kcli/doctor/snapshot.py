@@ -108,7 +108,7 @@ def take_snapshot(
             problems[part] = answer.problems
             not_offered += answer.not_offered
     snapshot = snapshot._replace(
-        not_offered=tuple(part for part in (*_hidden_replicas(snapshot), *not_offered) if part in parts),
+        not_offered=tuple(part for part in (*_hidden_replicas(snapshot), *sorted(not_offered)) if part in parts),
         unknown={part: problems[part] for part in plan.OPTIONAL_PARTS if problems.get(part)},
     )
     return _with_policy(snapshot, connection) if plan.PLACEMENT in parts else snapshot

@@ -28,14 +28,14 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
         return f"{brokers_up}. The other checks are still running."
     if state.poll.failed:
         return f"{brokers_up}, but some requests failed."
+    has_replicas = all(partition.replicas for partition in state.poll.partitions)
+    in_sync = "all replicas are in sync" if has_replicas else "the cluster reports no replicas"
     if stuck := [f"'{printable(group.group)}'" for group in state.groups if group.is_stuck]:
         groups = f"Groups {few_of(stuck)} do" if stuck[1:] else f"Group {stuck[0]} does"
-        return f"{brokers_up}, and all replicas are in sync. {groups} not catch up."
-    if any(not partition.replicas for partition in state.poll.partitions):
-        return f"{brokers_up}. This cluster does not report its replicas."
+        return f"{brokers_up}, and {in_sync}. {groups} not catch up."
     if any(group.lag and group.rate_out is None for group in state.groups):
-        return f"{brokers_up}, and all replicas are in sync."
-    return f"{brokers_up}, all replicas are in sync, and all groups keep up."
+        return f"{brokers_up}, and {in_sync}."
+    return f"{brokers_up}, {in_sync}, and all groups keep up."
 
 
 def outage(poll: Poll) -> str | None:

@@ -86,7 +86,7 @@ def test_the_doctor_lists_the_checks_that_do_not_apply_in_one_line(services: Ser
     result = services.call("confluent-cloud", "doctor quorum quotas offline")
     assert (result.returncode, result.stderr) == (0, b"")
     assert result.stdout.decode().splitlines() == [
-        "Not checked, or only in part: quorum, quotas. This cluster does not offer: quotas, quorum.",
+        "Not checked, or only in part: quorum, quotas. This cluster does not offer: quorum, quotas.",
         "No problems: 3 checks of 3 brokers, 3 partitions.",
     ]
 
@@ -111,7 +111,7 @@ def test_the_monitor_reports_no_failed_request(services: Services, service: str)
 
 
 def test_the_monitor_does_not_call_unknown_replicas_in_sync(services: Services) -> None:
-    assert services.output("event-hubs", "monitor --once").startswith("3 brokers are up. This cluster does not report")
+    assert "the cluster reports no replicas" in services.output("event-hubs", "monitor --once")
 
 
 def test_a_manifest_has_no_replicas_that_are_not_reported(services: Services) -> None:
