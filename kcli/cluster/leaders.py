@@ -1,6 +1,6 @@
 """Find and move the leader of a partition, or the coordinator of a group or transactional id, in a local cluster.
 
-A coordinator is the leader of a partition of an internal topic. `local_control/leader_moves` is the nodes' part.
+A coordinator is the leader of a partition of an internal topic. `local_control/leader_commands` is the nodes' part.
 """
 
 from collections.abc import Callable

@@ -5,7 +5,7 @@ from enum import Enum, auto
 
 from kcli.client.connection import Connection
 from kcli.client.model import LocalNode
-from kcli.cluster import node_settings
+from kcli.cluster.cluster_health import connection_to
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import sync_metadata
 from kcli.cluster.own_client import connect_to_running
@@ -44,8 +44,7 @@ class InitialManifest:
     def apply_to_local(self, report: Report, nodes: Sequence[LocalNode], settings_file: str | None) -> Report:
         """Add the result to the report of `cluster up`, which asks no questions."""
         manifest = self._for_local_cluster()
-        addresses = tuple(node_settings.address(node) for node in nodes if node.port is not None)
-        connection = Connection(addresses, nodes[0].login)
+        connection = connection_to(nodes)
         use_cluster(connection.named, settings_file)
         return self._apply(report, connection, manifest, Consent.ONLY_HARMLESS)
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.interception import releases
-from kcli_server.local_control import leader_moves, log_cleanup, metadata_sync, partition_progress, resetting
+from kcli_server.local_control import leader_commands, log_cleanup, metadata_sync, partition_progress, resetting
 from kcli_server.local_control.command_channel import CommandChannel
 from kcli_server.local_control.interceptor import Interceptor
 from kcli_server.model import cluster_folder
@@ -32,9 +32,9 @@ NODE_COMMANDS: Mapping[str, Callable[..., Awaitable[object]]] = {
     cluster_folder.APPLY_RETENTION: log_cleanup.apply_retention,
     cluster_folder.END_OFFSETS: partition_progress.end_offsets,
     cluster_folder.FINISHED_OFFSETS: partition_progress.finished_offsets,
-    cluster_folder.DESCRIBE_LEADERS: leader_moves.describe_leaders,
-    cluster_folder.MOVE_LEADER: leader_moves.move_leader,
-    cluster_folder.CREATE_INTERNAL_TOPIC: leader_moves.create_internal_topic,
+    cluster_folder.DESCRIBE_LEADERS: leader_commands.describe_leaders,
+    cluster_folder.MOVE_LEADER: leader_commands.move_leader,
+    cluster_folder.CREATE_INTERNAL_TOPIC: leader_commands.create_internal_topic,
 }
 
 

@@ -19,17 +19,21 @@ from kcli_protocol.messages.fetch import FetchResponse
 from kcli_protocol.messages.share_fetch import ShareFetchRequest, ShareFetchResponse
 from kcli_server.apis import FETCH, PRODUCE, SHARE_FETCH
 from kcli_server.broker.requests.share_acknowledgements import acknowledgements_of
-from kcli_server.handlers.fetch import FIRST_ID_VERSION
 from kcli_server.interception.altered_responses import alter
-from kcli_server.interception.injected_errors import METADATA, inject_error, is_not_selected, merge
+from kcli_server.interception.injected_errors import (
+    FIRST_FETCH_WITH_IDS,
+    METADATA,
+    inject_error,
+    is_not_selected,
+    merge,
+)
 from kcli_server.interception.rules import Effect
 from kcli_server.interception.selector import Selector
 from kcli_server.interception.subjects import Subject, keep_rows, without_rows
 from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
-from kcli_server.local_control import state_changes
 from kcli_server.local_control.active_rules import ActiveRule
 from kcli_server.local_control.exchange import Exchange
-from kcli_server.local_control.fault_work import FaultWork
+from kcli_server.local_control.fault_work import Change, FaultWork
 from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, Service
 
 SHARE_ACKNOWLEDGE = 79
@@ -84,7 +88,7 @@ class FaultyCall:
             return
         if (rule.random or rule.effect.is_failure) and self._keep(self._intact, rule.selector.selects_subject) is None:
             return
-        changes = state_changes.plan(exchange, active) if rule.effect.for_real else []
+        changes = _state_changes(exchange, active) if rule.effect.for_real else []
         if changes is None or (effect := self._fire(active)) is None:
             return
         if effect.hold:
@@ -165,7 +169,7 @@ class FaultyCall:
         try:
             plan = broker.fetch_sessions.plan(
                 exchange.request,
-                by_id=exchange.version >= FIRST_ID_VERSION,
+                by_id=exchange.version >= FIRST_FETCH_WITH_IDS,
                 is_follower=False,
                 now_ms=broker.clock.now_ms(),
                 draw=broker.rng.below,
@@ -267,6 +271,13 @@ class FaultyCall:
         except OSError as error:
             log.warning(NOT_COUNTED, active.rule.id, error.strerror)
             return response
+
+
+def _state_changes(exchange: Exchange, active: ActiveRule) -> list[Change] | None:
+    # A node does not need this to start.
+    from kcli_server.local_control import state_changes
+
+    return state_changes.plan(exchange, active)
 
 
 def _share_partitions(request: ShareFetchRequest | None) -> frozenset[TopicIdPartition]:

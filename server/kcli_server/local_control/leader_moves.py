@@ -1,4 +1,4 @@
-"""Make a broker the leader of a partition, for `kcli/cluster/leaders.py` and for errors that are to be true.
+"""Make a broker the leader of a partition, for `leader_commands` and for errors that are to be true.
 
 Any node can do it, because it sends the requests of an administrator to the active controller: a reassignment that
 puts the broker first, and a preferred election. So the controller's own elections do not move the leader back.
@@ -20,32 +20,8 @@ from kcli_server.active_controller.requested_elections import run_elections
 from kcli_server.broker.broker import Broker
 from kcli_server.local_control.deadline import Deadline
 from kcli_server.metadata.image import Partition
-from kcli_server.node import Node
 
 ELECT_LEADERS, ALTER_PARTITION_REASSIGNMENTS = 43, 45
-
-
-async def describe_leaders(node: Node, topic: str) -> dict[str, object]:
-    """The leader and the replicas of each partition of a topic, and whether each broker can lead."""
-    image = node.broker.image
-    partitions = sorted(image.topics[topic].partitions.items()) if topic in image.topics else []
-    return {
-        "offset": image.offset,
-        "partitions": [(partition.leader, partition.replicas) for _, partition in partitions],
-        "brokers": [(broker, image.is_active(broker)) for broker in sorted(image.brokers)],
-    }
-
-
-async def create_internal_topic(node: Node, topic: str, timeout_s: float) -> None:
-    """Create the topic of a coordinator, as its first client would. Raises Rejected."""
-    broker = node.broker
-    live_brokers = sum(not registration.fenced for registration in broker.image.brokers.values())
-    obstacle = await broker.internal_topics.create(topic, live_brokers) or f"{topic} does not exist"
-    await Deadline(timeout_s).wait_until(lambda: topic in broker.image.topics, obstacle)
-
-
-async def move_leader(node: Node, topic: str, partition: int, to: int, timeout_s: float) -> None:
-    await move(node.broker, topic, partition, to, timeout_s)
 
 
 async def move(broker: Broker, topic: str, index: int, to: int, timeout_s: float) -> None:

@@ -16,7 +16,7 @@ COMMAND_SUFFIX, REPLY_SUFFIX, UNFINISHED_SUFFIX = ".command", ".reply", ".tmp"
 RELOAD = "reload"
 # The command that waits for released requests, and for the changes that make errors true.
 FINISH_FAULTS = "finish-faults"
-# The commands of `metadata_sync`, `resetting`, `log_cleanup`, `partition_progress` and `leader_moves`.
+# The commands of `metadata_sync`, `resetting`, `log_cleanup`, `partition_progress` and `leader_commands`.
 METADATA_OFFSET, CATCH_UP = "metadata-offset", "catch-up"
 RESET_METADATA, FINISH_RESET = "reset", "finish-reset"
 LED_PARTITIONS, COMPACT, APPLY_RETENTION = "led-partitions", "compact", "apply-retention"

@@ -11,7 +11,6 @@ from kcli_server.apis import API_VERSIONS, BROKER, FETCH, PRODUCE
 from kcli_server.dispatch import ClientSession
 from kcli_server.interception import releases
 from kcli_server.interception.selector import CLIENT_APIS
-from kcli_server.local_control.earlier_release import EarlierRelease
 from kcli_server.request_context import ClientConnection
 from tests.sim.client import Broken
 from tests.support.intercepted_node import InterceptedNode
@@ -56,7 +55,11 @@ async def test_a_newer_api_versions_request_is_rejected_as_that_release_does_it(
     async with InterceptedNode(tmp_path) as world:
         session = ClientSession(world.node.broker, ClientConnection("client", 1, "PLAINTEXT"), BROKER)
         for release, versions in ("2.3", []), ("2.8", [3]):
-            answer = b"".join(EarlierRelease(world.node.broker, session, release)(frame))
+            await world.intercept(release)
+            with world.recording() as requests:
+                answer = b"".join(world.interceptor.intercept(session)(frame))
+            assert [request.errors for request in requests] == [["UNSUPPORTED_VERSION"]]
+            world.interceptor.close()
             response = api.decode_response(API_VERSIONS, 0, answer, 2 * SIZE_BYTES)
             assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
             assert [key.max_version for key in response.api_keys] == versions
