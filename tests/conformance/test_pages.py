@@ -49,7 +49,8 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         "docs/guides/faults.md": [
             r"^plain\nplain\nidempotent$",
             r"^Removed fault 3, which fired 1 time: NOT_LEADER_OR_FOLLOWER for real",
-            r"^Broker 2 leads transfers-0.\nBroker 2 leads transfers-0.\nBroker 1 coordinates",
+            r"^Broker 2 leads transfers-0\.$",
+            r"^Broker 1 coordinates the group",
             r"^Released fault 4, which held 1 request",
             r"^Removed fault 5, which fired \d+ times?: random",
         ],

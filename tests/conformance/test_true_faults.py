@@ -271,6 +271,13 @@ def test_a_cooperative_group_is_not_stable_between_the_rounds_of_its_rebalance(c
             cluster.wait_for_group(topic, members=2)
 
 
+def test_a_group_that_subscribes_by_a_regex_is_stable_when_it_has_the_partitions(cluster, admin, topic) -> None:
+    with member(cluster, f"^{topic}$", CONSUMER):
+        cluster.wait_for_group(f"^{topic}$", members=1)
+        (owner,) = admin.describe_groups([f"^{topic}$"])[f"^{topic}$"].members
+    assert owner.assignment == ((topic, 0),)
+
+
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_the_watcher_of_requests_prints_all_before_it_ends(cluster, topic, number) -> None:
     line = f"cluster requests --follow --json --request Produce --topic {topic} --dir {cluster.dir}"

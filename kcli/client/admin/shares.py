@@ -107,6 +107,7 @@ def _group(row: Any, place: Broker) -> Group:
             member.client_host,
             read_assignment(member.assignment),
             member.member_epoch,
+            subscribed_topics=tuple(member.subscribed_topic_names),
         )
         for member in row.members
     )

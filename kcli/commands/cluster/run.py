@@ -131,8 +131,8 @@ def _environment(cluster: Cluster) -> dict[str, str]:
 def _run_command(command: Sequence[str], environment: Mapping[str, str]) -> int:
     """Run the command to its end, and pass signals on to it. Returns its exit code, as a shell would.
 
-    It gets a process group of its own, so that each signal reaches all its processes once. But a command that may read
-    from the terminal has to stay in our group, to which the terminal sends Ctrl-C itself.
+    It gets a session of its own, so that each signal reaches all its processes once. But a command that may read from
+    the terminal has to stay in our process group, to which the terminal sends Ctrl-C itself.
     """
     has_own_group = not os.isatty(STDIN)
     mark = f"KCLI_RUN_{secrets.token_hex(8).upper()}"
@@ -140,7 +140,7 @@ def _run_command(command: Sequence[str], environment: Mapping[str, str]) -> int:
     try:
         with processes.fork_errors():
             child = subprocess.Popen(
-                command, env={**environment, mark: "1"}, close_fds=False, process_group=0 if has_own_group else None
+                command, env={**environment, mark: "1"}, close_fds=False, start_new_session=has_own_group
             )
     except OSError as error:
         return _cannot_run(command[0], error.strerror)

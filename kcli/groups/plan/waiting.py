@@ -39,20 +39,21 @@ def state_of(group: Group | StreamsGroup) -> GroupState:
     is_assigned = group.epoch == group.target_epoch and all(member.epoch == group.epoch for member in group.members)
     if isinstance(group, StreamsGroup):
         return GroupState(group.state, client_ids, group.read, is_assigned, False, group.read - group.sources)
-    topics = frozenset(topic for member in group.members for topic, _ in member.assignment)
-    if group.type != SHARE_TYPE:
-        return GroupState(
-            group.state,
-            client_ids,
-            topics,
-            is_assigned,
-            subscribed_topics=frozenset(topic for member in group.members for topic in member.subscribed_topics),
-            subscribed_regexes=frozenset(filter(None, (member.subscribed_regex for member in group.members))),
-            owned_partitions=frozenset(partition for member in group.members for partition in member.assignment),
-        )
-    # A share group is stable from its first member on, while the state of its partitions is still being created.
-    is_assigned = is_assigned and all(member.assignment for member in group.members)
-    return GroupState(group.state, client_ids, topics, is_assigned, is_share_group=True)
+    owned_partitions = frozenset(partition for member in group.members for partition in member.assignment)
+    is_share_group = group.type == SHARE_TYPE
+    if is_share_group:
+        # It is stable from its first member on, while the state of its partitions is still being created.
+        is_assigned = is_assigned and all(member.assignment for member in group.members)
+    return GroupState(
+        state=group.state,
+        client_ids=client_ids,
+        topics=frozenset(topic for topic, _ in owned_partitions),
+        is_assigned=is_assigned,
+        is_share_group=is_share_group,
+        subscribed_topics=frozenset(topic for member in group.members for topic in member.subscribed_topics),
+        subscribed_regexes=frozenset(filter(None, (member.subscribed_regex for member in group.members))),
+        owned_partitions=owned_partitions,
+    )
 
 
 def obstacle_to_stability(group: GroupState, members: int | None) -> str | None:

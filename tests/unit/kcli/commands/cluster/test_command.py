@@ -514,3 +514,13 @@ def test_a_deprecated_option_prints_a_warning(tmp_path: Path) -> None:
         "Option --config has been deprecated and will be removed in a future version",
         0,
     )
+
+
+def test_a_cluster_keeps_its_api_versions_until_it_is_started_with_others(user: User) -> None:
+    notice = "Clients get only the API versions of Apache Kafka 2.8.\n"
+    assert user.up("--api-versions", "2.8.1").endswith(notice)
+    assert "Produce(0): 0 to 9 " in user("api-versions", "--bootstrap-server", f"localhost:{user.port}")[0]
+    assert "API versions can only change while all are down" in user("up", "--api-versions", "4.4")[1]
+    assert notice in user("up")[0]
+    user("down")
+    assert "API versions" not in user.up("--api-versions", "4.4")
