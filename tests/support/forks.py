@@ -125,22 +125,27 @@ def serve(program: str, listener: socket.socket) -> None:
     _import_program(program)
     connections_by_pid: dict[int, socket.socket] = {}
 
-    def report_exits(*_: object) -> None:
+    def report_exits() -> None:
         while connections_by_pid and (ended := os.waitpid(-1, os.WNOHANG))[0]:
             pid, status = ended
             with connections_by_pid.pop(pid) as connection:
                 _send_number(connection, os.waitstatus_to_exitcode(status))
 
-    signal.signal(signal.SIGCHLD, report_exits)
-    while sys.stdin not in select.select([sys.stdin, listener], [], [])[0]:
-        connection, _ = listener.accept()
-        # A child may end before its connection is noted.
-        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
-        if (pid := os.fork()) == 0:
-            _run(program, connection, [listener, *connections_by_pid.values()])
-        connections_by_pid[pid] = connection
-        _send_number(connection, pid)
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCHLD])
+    # A handler would not run for a signal that arrives just before `select` begins to wait.
+    signals, signal_writer = socket.socketpair()
+    signal_writer.setblocking(False)
+    signal.set_wakeup_fd(signal_writer.fileno())
+    signal.signal(signal.SIGCHLD, lambda *_: None)
+    while sys.stdin not in (readable := select.select([sys.stdin, listener, signals], [], [])[0]):
+        if signals in readable:
+            signals.recv(4096)
+            report_exits()
+        if listener in readable:
+            connection, _ = listener.accept()
+            if (pid := os.fork()) == 0:
+                _run(program, connection, [listener, signals, signal_writer, *connections_by_pid.values()])
+            connections_by_pid[pid] = connection
+            _send_number(connection, pid)
 
 
 def _send_number(connection: socket.socket, number: int) -> None:
@@ -168,10 +173,10 @@ def _import_with_all_modules(name: str) -> None:
 def _run(program: str, connection: socket.socket, other_sockets: Sequence[socket.socket]) -> NoReturn:
     code: object = CRASHED
     try:
+        signal.set_wakeup_fd(-1)
         for other_socket in other_sockets:
             other_socket.close()
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCHLD])
         args = _take_over_start(connection)
         sys.argv = [program, *args]
         main = sys.modules[f"{program}.__main__"].main
