@@ -352,3 +352,15 @@ def test_a_group_is_shown_as_stuck_until_it_moves(script: Script, poll_loop: Pol
     script("commit app orders 0 14")
     poll_loop.run_once()
     assert fetch("/api/group?name=app").data["stuckAt"] == []
+
+
+def test_a_replaced_topic_does_not_show_the_configs_of_the_former_one(script: Script, poll_loop: PollLoop) -> None:
+    def retention() -> list[str | None]:
+        poll_loop.run_once()
+        return [row.value for row in poll_loop.current_state().poll.settings["orders"] if row.name == "retention.ms"]
+
+    script("set orders retention.ms=1000")
+    assert retention() == ["1000"]
+    script("set orders retention.ms=2000")
+    script.world.topics["orders"] = script.world.topics["orders"]._replace(id="AAAAAAAAAAAAAAAAAAABAg")
+    assert retention() == ["2000"]
