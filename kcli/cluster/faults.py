@@ -164,8 +164,8 @@ def _describe_unfired(rules: Sequence[CountedRule]) -> list[str]:
 def wait_until_fired(cluster: LocalCluster, rule: Rule, times: int, timeout_s: float) -> int:
     """Wait until a rule has fired at least so often, and has caused its state. Returns the count. Raises Failure."""
     if type(times) is not int or not 1 <= times <= (rule.times or times):
-        limit = "" if rule.times is None else f", and at most {count_of(rule.times, 'time')}"
-        raise Failure(f"Cannot wait for {times!r} times: fault {rule.id} fires at least once{limit}.")
+        limit = "" if rule.times is None else f", and fault {rule.id} fires at most {count_of(rule.times, 'time')}"
+        raise Failure(f"Cannot wait for {times!r} times: it must be a whole number from 1 on{limit}.")
 
     def check() -> int:
         if (fired := fired_count(cluster, rule)) < times:

@@ -57,11 +57,11 @@ class Effect(NamedTuple):
         return TRUE_ERRORS[str(self.error)].requests if self.for_real else CLIENT_APIS
 
     def __str__(self) -> str:
-        error = f"{self.error}{' after the work' * self.after_work}{' for real' * self.for_real}"
+        error = f"{self.error} after the work" if self.after_work else str(self.error)
         parts = {
             "hold": self.hold,
             f"delay of {self.delay_ms / 1000:g} s": self.delay_ms,
-            error: self.error,
+            f"{error} for real" if self.for_real else error: self.error,
             "closed connection": self.close_connection,
             "lost response": self.lose_response,
             f"throttle time of {self.throttle_ms / 1000:g} s": self.throttle_ms,
