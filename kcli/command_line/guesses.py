@@ -97,6 +97,9 @@ LINES = {
     "configs unset _ _": "configs alter {0} --delete-config={1}",
     **{f"topics alter _ {option}": "configs alter {0} --add-config" for option in ("--config", "--set", "-c")},
     "topics alter _ --retention _": "configs alter {0} --add-config=retention.ms={1}",
+    # These are not among OPTIONS, because there they would choose topics to delete, too.
+    **{f"topics list {option} _": "topics list .*{0}.*" for option in ("--filter", "--grep", "--search")},
+    "topics list --prefix _": "topics list {0}.*",
     **{
         f"topics describe _ {option}": "topics describe {0}"
         for option in ("--partitions", "-p", "--config", "--configs", "-c")
@@ -141,7 +144,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "-X": "--command-property={}",
         "-J": "--output=json",
         "--yaml": "--output=yaml",
-        **dict.fromkeys(("-y", "--force", "--no-confirm"), "--yes"),
+        **dict.fromkeys(("-y", "--no-confirm"), "--yes"),
     },
     "console-consumer": {
         **dict.fromkeys(("-e", "--exit", "--exit-on-eof", "--to-end", "--until-end"), "--until=latest"),
@@ -197,10 +200,9 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("-a", "-i", "--all", "--include-internal"), "--internal"),
         **dict.fromkeys(("--urp", "--under-replicated"), "--under-replicated-partitions"),
         **dict.fromkeys(("--no-internal", "--hide-internal"), "--exclude-internal"),
-        **dict.fromkeys(("--filter", "--grep", "--search"), "--topic=.*{}.*"),
         **dict.fromkeys(("--min-isr", "--min-insync-replicas"), "--config=min.insync.replicas={}"),
         "--name": "--topic={}",
-        "--prefix": "--topic={}.*",
+        "--force": "--yes",
         "--retention-bytes": "--config=retention.bytes={}",
         "--cleanup-policy": "--config=cleanup.policy={}",
         "--unavailable": "--unavailable-partitions",
@@ -220,6 +222,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     "history": dict.fromkeys(("-n", "--limit"), "--last={}"),
     "groups": {"--type": "--group-type={}", **dict.fromkeys(("-a", "--all", "-l", "-v", "--verbose"), "")},
     "groups describe": dict.fromkeys(("--all", "--all-groups", "--offsets", "--lag", "--state", "-v", "--verbose"), ""),
+    "groups delete": {"--force": "--yes"},
     "groups reset": {
         **dict.fromkeys(("--to-earliest", "--earliest", "--oldest", "--to-start", "--to-beginning"), "--to=earliest"),
         **dict.fromkeys(("--to-latest", "--latest", "--newest", "--to-end"), "--to=latest"),
@@ -229,7 +232,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--shift": "--shift-by={}",
         "--topics": "--topic={}",
     },
-}  # fmt: skip
+}
 
 _ALTER_CONFIGS = "To change configs: kcli configs alter TOPIC --add-config NAME=VALUE"
 # Advice for options that are not accepted, because they have several meanings, or there is no such option.

@@ -63,9 +63,8 @@ def long_form(
 def is_short_spelling(token: str) -> bool:
     """Whether a token with a long form makes its line a short form. Old spellings are Kafka's; -b is like --context."""
     spelled = token.partition("=")[0]
-    return spelled not in guesses.LEADING_OPTIONS and not any(
-        spelled in old for old in conventions.OLD_SPELLINGS.values()
-    )
+    is_old = any(spelled in spellings for spellings in conventions.OLD_SPELLINGS.values())
+    return not is_old and spelled not in guesses.LEADING_OPTIONS
 
 
 def short_option(spelled: str, options: Container[str]) -> str | None:

@@ -30,7 +30,7 @@ class NewestReader(TaskReader):
         self._covered = Coverage(keys, unfinished=keys)
         search = MatchSearch(source, ranges, self._count, self.printer.matching_records, backwards=True)
         newest_first = [match for matches in search.rounds() for match in matches or ()]
-        self._covered = Coverage(keys, skips_older=bool(search.merge.remaining()))
+        self._covered = Coverage(keys, skips_older=not search.has_read_everything)
         for match in reversed(newest_first):
             self.printer.print_record(topic, *match)
         self.printer.write()

@@ -43,16 +43,27 @@ class MatchSearch:
         self._needed = limit
         self._matching = matching
         self._backwards = backwards
+        self._not_read_to_end = {part.key: part for part in ranges if part.length}
         self.merge = Merge[FoundRecord](ranges, limit, backwards=backwards)
         source.limit_fetches(max(MIN_FETCH_BYTES, ROUND_BYTES // max(1, len(ranges))))
+
+    @property
+    def has_read_everything(self) -> bool:
+        return not self._not_read_to_end
 
     def rounds(self) -> Iterator[list[FoundRecord] | None]:
         """Yield the matches that are certain after each round of reading, and None at intervals within a long round."""
         while self._needed and (pieces := self.merge.next_pieces()):
             yield from self._read_pieces(pieces)
+            for piece in filter(self._reaches_far_end, pieces):
+                del self._not_read_to_end[piece.key]
             matches = self.merge.take(self._needed)
             self._needed -= len(matches)
             yield matches
+
+    def _reaches_far_end(self, piece: OffsetRange) -> bool:
+        whole = self._not_read_to_end.get(piece.key)
+        return whole is not None and (piece.start <= whole.start if self._backwards else piece.end >= whole.end)
 
     def _read_pieces(self, pieces: Sequence[OffsetRange]) -> Iterator[None]:
         unfinished = {piece.key: _Piece(piece, self._needed, backwards=self._backwards) for piece in pieces}

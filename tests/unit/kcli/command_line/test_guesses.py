@@ -96,6 +96,7 @@ def test_a_line_that_had_a_meaning_keeps_it(line, values):
             "produce orders hello world",
             "'orders' is the value of --topic, which takes only one. To send a record: --value 'hello world'",
         ),
+        ("topics delete --filter orders", "Try 'kcli topics --help'."),
         ("topics delete orders -y=false", "Try 'kcli topics --help'."),
         ("kafka-topics.sh --create --topic orders --rf 3", "Try 'kcli topics --help'."),
     ],

@@ -98,6 +98,11 @@ def test_newest_reads_only_the_end_of_a_long_partition(kcli):
     )
 
 
+def test_newest_does_not_claim_to_have_left_out_records_that_it_has_searched(kcli):
+    fill(kcli.cluster, *numbers(10))
+    assert kcli.consume("--grep 3 --newest 1")[1].endswith(": 1 record matches.\n")
+
+
 def test_last_names_newest_if_its_filter_leaves_nothing(kcli):
     fill(kcli.cluster, (b"d7", b"a"), (b"d8", b"b"))
     out, err, code = kcli.consume("--key d7 --last 1")
