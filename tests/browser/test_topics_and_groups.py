@@ -60,7 +60,7 @@ def test_partitions_are_added(editor, topic: str) -> None:
 def test_a_shorter_retention_shows_what_it_deletes_and_can_be_reset(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1", b"2", b"3"], timestamp=time.time_ns() // 1_000_000 - 5 * HOUR_MS)
     editor.go("topic", name=topic)
-    expect(editor.preview("Change retention.ms", {"New value": "1h"})).to_contain_text("older than 1h 0m: 3 now")
+    expect(editor.preview("Change retention.ms", {"New value": "1h"})).to_contain_text("older than 1h: 3 now")
     expect(editor.dialog).to_contain_text("-> 1h")
     editor.confirm()
     editor.change("Reset retention.ms", preview="1h -> not set")
@@ -80,7 +80,7 @@ def test_a_topic_is_emptied(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1", b"2", b"3"])
     editor.go("topic", name=topic)
     editor.change(
-        "Delete records", {"all records": True}, preview="first offset 3: would delete 3 record(s) and keep 0"
+        "Delete records", {"all records": True}, preview="first offset 3: would delete 3 records and keep 0"
     )
     assert consume(cluster.bootstrap, topic, start=3) == []
     expect(editor.main.locator(".tile", has_text="counted in offsets").locator("strong")).to_have_text("0")

@@ -179,7 +179,7 @@ def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(editor: Monito
     admin.alter_group_offsets("idle", {("orders", 0): CommittedOffset(0)})
     editor.go("group", name="idle")
     editor.shows("Empty")
-    expect(editor.preview("Reset offsets", {"the end": True})).to_contain_text("orders-0: 0 -> 1, skips 1 record(s)")
+    expect(editor.preview("Reset offsets", {"the end": True})).to_contain_text("orders-0: 0 -> 1, skips 1 record")
     editor.press("Cancel")
     expect(editor.dialog.get_by_role("button", name="Preview")).to_be_visible()
     assert admin.list_group_offsets(["idle"])["idle"]["orders", 0].offset == 0
