@@ -1,5 +1,5 @@
 # Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants guard-mutants chaos conformance browser hosts containers bench bench-page cluster rewrite docs pictures
+.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos conformance browser hosts containers bench bench-page cluster rewrite docs pictures
 # Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
 # is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -56,6 +56,7 @@ quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TES
 pytest: $(READY)       ; $(BIN)/pytest -n auto --dist loadfile --no-loadscope-reorder $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
+moves: $(READY)        ; $(BIN)/python -m tests.moves --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
 guard-mutants: $(READY) ; $(BIN)/python -m tests.guards $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance

@@ -116,14 +116,17 @@ class Job:
             checks.check_cluster(plan, self._cluster.id)
         self._history = journal.recent_entries(self._cluster.id)
         self._resumed = entries.resumed_entry(self._history, plan, task.undone.id if task.undone else None)
-        stored_throttle = self._resumed.throttle if self._resumed else None
+        stored_throttle = entries.throttle_in_force(self._resumed)
         self._is_auto = options.auto_throttle or (options.throttle < 0 and stored_throttle == AUTO)
-        targets = self._resumed.plan if self._resumed else plan.targets
-        self._observer = Observer(admin, targets, surveys=options.pace.abort or self._is_auto)
-        self._first = first_look.with_cordons(self._observer.observe(), task.former_cordons)
+        targets = entries.with_entry(plan, self._resumed).targets if self._resumed else plan.targets
+        self._observer = Observer(admin, [row.key for row in targets], surveys=options.pace.abort or self._is_auto)
+        cluster = self._observer.observe(targets)
+        if cluster.silent:  # their disks decide whether the plan is accepted
+            cluster = self._observer.observe(targets, is_suspicious=True)
+        self._first = first_look.with_cordons(cluster, task.former_cordons)
         if self._resumed and not first_look.can_resume(plan, self._resumed, self._first):
             self._resumed = None
-        self._plan = first_look.with_entry(plan, self._resumed) if self._resumed else plan
+        self._plan = entries.with_entry(plan, self._resumed) if self._resumed else plan
         self._goal = self._checked_goal()
         state = RunState(
             self._safe_targets(), self._first_throttle(), ignored=self._first.under_replicated or frozenset()
@@ -170,7 +173,8 @@ class Job:
         cluster, resumed = self._first, self._resumed
         owners = [entry for entry in (self._continued_entry(), self._task.undone) if entry]
         claims = entries.unreleased_claims(owners)
-        rate = resumed.throttle if resumed and isinstance(resumed.throttle, int) else None
+        stored_throttle = entries.throttle_in_force(resumed)
+        rate = stored_throttle if isinstance(stored_throttle, int) else None
         if resumed is None or resumed.topic_ids is None:
             moves = [cluster.moves[row.key] for row in self._plan.targets if reconcile.is_moving_to(row, cluster)]
             cancelled = [cluster.moves[key] for key in self._goal.to_cancel.keys() & cluster.moves.keys()]
@@ -181,9 +185,9 @@ class Job:
         inherited = entries.unreleased_claims(self._history)
         throttle = Throttle(rate, claims=claims, inherited=inherited, seen=cluster.configs)
         if self._is_auto:
-            return throttle.overriding(cluster.configs).with_auto(AutoThrottle.above(0))
+            return throttle._replace(is_new_rate=True).with_auto(AutoThrottle.above(0))
         if self._options.throttle >= 0:
-            return throttle.overriding(cluster.configs)._replace(rate=self._options.throttle)
+            return throttle._replace(rate=self._options.throttle, is_new_rate=True)
         return throttle
 
     def _continued_entry(self) -> RecordedReassignment | None:
@@ -265,7 +269,9 @@ class Job:
         former_cordons = cordons.restorations(self._admin, self._task.former_cordons)
         undone = self._task.undone
         is_first_rollback = undone and not any(entry.undoes == undone.id for entry in self._history)
-        if self._continued_entry() or self._has_moves or new_cordons or former_cordons or is_first_rollback:
+        earlier = self._continued_entry()
+        is_unfinished = earlier and (earlier.outcome != "done" or earlier.claims)
+        if is_unfinished or self._has_moves or new_cordons or former_cordons or is_first_rollback:
             self._record(new_cordons)
         self._failures += cordons.restore_cordons(self._admin, former_cordons)
         for broker in sorted(self._task.former_cordons.keys() - self._goal.alive_at_start):
@@ -350,9 +356,9 @@ class Job:
         elif self._entry:
             JOURNAL.complete(self._entry, outcome=outcome)
         if outcome != "done" and self._entry and not self._task.of_manifest:
-            self._suggest_commands(is_moving=bool(moving))
+            self._suggest_commands(throttle, is_moving=bool(moving))
         cleared = run.cleared
-        if cleared.data and not cleared.claims:
+        if cleared.data and not throttle.claims:
             self._release_earlier_entries()
         for line in () if moving else (*cleared.remaining, *cleared.notes):
             print_message(line)
@@ -391,10 +397,13 @@ class Job:
         elif self._entry:
             JOURNAL.complete(self._entry, outcome="failed")
 
-    def _suggest_commands(self, *, is_moving: bool) -> None:
+    def _suggest_commands(self, throttle: Throttle, *, is_moving: bool) -> None:
         undone = self._task.undone
+        resume = self._task.resume or ("apply", str(self._entry))
+        if throttle.rate is not None:
+            resume += ("--throttle", AUTO if throttle.auto else str(throttle.rate))
         commands = {
-            "Resume with": self._task.resume or ("apply", str(self._entry)),
+            "Resume with": resume,
             "Stop the moves with": ("stop",) if is_moving else (),
             "Roll back with": ("apply", undone.id) if undone else ("rollback",),
         }

@@ -13,10 +13,11 @@ from kcli.reassignments.layout import query_release, unregistered_brokers
 from kcli.reassignments.plan.controller_rules import Controller
 from kcli.reassignments.plan.directories import cordoned_brokers
 from kcli.reassignments.plan.observation import Observation
-from kcli.reassignments.plan.partition_status import replicas_if_cancelled
+from kcli.reassignments.plan.partition_status import LogDirs, future_replica_sizes, replicas_if_cancelled
 
 # On average, a round spends one page of DescribeTopicPartitions on looking at the rest of the cluster.
 SURVEYED_PARTITIONS_PER_ROUND = 2_000
+ROUNDS_PER_FULL_LISTING = 30
 
 
 class Observer:
@@ -25,18 +26,26 @@ class Observer:
     surveyed_topics  all topics, as of the last survey; empty without `surveys`
     """
 
-    def __init__(self, admin: Admin, targets: Sequence[TargetReplicas], *, surveys: bool) -> None:
+    def __init__(self, admin: Admin, keys: Collection[TopicPartition], *, surveys: bool) -> None:
         self._admin = admin
-        self._targets = targets
         self._surveys = surveys
-        self._keys = {target.key for target in targets}
-        self._topic_names = sorted({target.topic for target in targets})
+        self._keys = {*keys}
+        self._topic_names = sorted({topic for topic, _ in keys})
         self._release = query_release(admin)
         self._alive = frozenset[int]()
         self._rounds_to_survey = 0
+        self._rounds = 0
+        # For each broker with several log directories, the replicas that it was last seen to move between them.
+        self._relocating = dict[int, set[TopicPartition]]()
         self.surveyed_topics: tuple[Topic, ...] = ()
 
-    def observe(self, finished: Collection[TopicPartition] = (), *, is_suspicious: bool = False) -> Observation:
+    def observe(
+        self,
+        targets: Sequence[TargetReplicas],
+        finished: Collection[TopicPartition] = (),
+        *,
+        is_suspicious: bool = False,
+    ) -> Observation:
         """Raises Failure.
 
         finished       the partitions whose sizes and log directories do not matter any more
@@ -58,11 +67,11 @@ class Observer:
             configs={},
             under_replicated=frozenset(_under_replicated(topics, moves) - self._keys) if is_survey else None,
         )
-        unfinished = [row for row in self._targets if row.key in cluster.partitions and row.key not in finished]
+        unfinished = [row for row in targets if row.key in cluster.partitions and row.key not in finished]
         replicas = _replicas_to_measure(unfinished, cluster)
-        log_dirs = {broker: self._log_dirs(broker, replicas[broker]) for broker in sorted(replicas.keys() & alive)}
+        log_dirs = self._read_log_dirs(replicas, unfinished, cluster)
         # A rate that is set for a move just before its end is meant for the following ones.
-        brokers = {broker for target in self._targets for broker in target.replicas} | replicas.keys()
+        brokers = {broker for target in targets for broker in target.replicas} | replicas.keys()
         configs, unanswered = throttles.read_throttles(
             self._admin, brokers & alive, {*self._topic_names, *(topic for topic, _ in moves)}
         )
@@ -81,7 +90,23 @@ class Observer:
         self._rounds_to_survey = count // max(SURVEYED_PARTITIONS_PER_ROUND, len(self._keys))
         return self.surveyed_topics
 
-    def _log_dirs(self, broker: int, partitions: Collection[TopicPartition]) -> tuple[LogDirectory, ...] | None:
+    def _read_log_dirs(
+        self, replicas: Mapping[int, set[TopicPartition]], targets: Iterable[TargetReplicas], cluster: Observation
+    ) -> LogDirs:
+        """No request lists the moves between log directories, so finding those of others takes all replicas."""
+        own = {broker for row in targets for broker in row.directories if broker in cluster.replicas(row.key)}
+        is_due = self._rounds % ROUNDS_PER_FULL_LISTING == 0
+        log_dirs = {}
+        for broker in sorted(replicas.keys() & self._alive):
+            is_full = not self._rounds or (broker in self._relocating and (is_due or broker in own))
+            partitions = None if is_full else replicas[broker] | self._relocating.get(broker, set())
+            directories = log_dirs[broker] = self._log_dirs(broker, partitions)
+            if directories and len(directories) > 1:
+                self._relocating[broker] = {replica[:2] for replica in future_replica_sizes({broker: directories})}
+        self._rounds += 1
+        return log_dirs
+
+    def _log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
                 return self._admin.describe_log_dirs(broker, partitions=partitions)

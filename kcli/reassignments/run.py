@@ -96,7 +96,7 @@ class Run:
             return sorted(moving)
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
-                cluster = self._observer.observe(self.state.placed)
+                cluster = self._observer.observe(self.state.targets, self.state.placed)
                 self.decision = reconcile.decide(self._goal, self.state, cluster, now_ms())
                 moving = {copy.key for copy in self.decision.moving} | ({*unconfirmed} - {*self.decision.done})
                 if not moving:
@@ -107,7 +107,7 @@ class Run:
 
     def _round(self, time_ms: int) -> None:
         is_suspicious = self._goal.pace.abort and bool(self.state.suspected)
-        cluster = self._observer.observe(self.state.placed, is_suspicious=is_suspicious)
+        cluster = self._observer.observe(self.state.targets, self.state.placed, is_suspicious=is_suspicious)
         former = self.state
         self.decision = reconcile.decide(self._goal, former, cluster, time_ms)
         self.state = self.decision.state
@@ -246,7 +246,7 @@ class Run:
             return
         cleared = throttles.release(self._admin, throttle.claims, self._partitions)
         self.cleared = throttles.ClearedThrottles(self.cleared.places).together_with(cleared)
-        self.state = self.state._replace(throttle=throttle._replace(claims=cleared.claims))
+        self.state = self.state._replace(throttle=throttle._replace(claims={**cleared.superseded, **cleared.claims}))
         journal.record_throttle(self._entry, self.state.throttle)
         if cleared.transient_failure and self.decision.is_finished:
             raise cleared.transient_failure

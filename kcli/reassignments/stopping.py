@@ -48,8 +48,8 @@ def begin_stop(admin: Admin, moves: Sequence[Reassignment], relocating: Mapping[
         TargetReplicas(*key, order, tuple(relocating.get((*key, broker), ANY) for broker in order))
         for key, order in sorted(entries.former_orders(history, present).items())
     )
-    observer = Observer(admin, targets, surveys=False)
-    cluster = observer.observe()
+    observer = Observer(admin, present.keys(), surveys=False)
+    cluster = observer.observe(targets)
     destinations = {key: cluster.destination(key) or present[key] for key in present}
     goal = Goal(present, topic_ids=cluster.topic_ids, to_cancel=destinations, may_copy=False, elect=False)
     configs, _ = throttles.read_throttles(admin, cluster.controller.alive, names)

@@ -139,6 +139,7 @@ class ClearedThrottles(NamedTuple):
     remaining          a line for each throttle that could not be cleared
     notes              a line about those that stay because moves need them
     claims             the claims of both kinds
+    superseded         the claims of standing rates that others have changed; a run keeps them for `--leftovers`
     transient_failure  one of the reasons, if trying again may help
     """
 
@@ -146,6 +147,7 @@ class ClearedThrottles(NamedTuple):
     remaining: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     claims: Claims = NO_CLAIMS
+    superseded: Claims = NO_CLAIMS
     transient_failure: Failure | None = None
 
     def together_with(self, other: "ClearedThrottles") -> "ClearedThrottles":
@@ -156,6 +158,7 @@ class ClearedThrottles(NamedTuple):
             remaining=tuple(dict.fromkeys((*self.remaining, *other.remaining))),
             notes=tuple(dict.fromkeys((*self.notes, *other.notes))),
             claims={**self.claims, **other.claims},
+            superseded={**self.superseded, **other.superseded},
             transient_failure=self.transient_failure or other.transient_failure,
         )
 
@@ -204,7 +207,7 @@ def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]
     configs, silent = read_throttles(admin, brokers, {*claimed.topics, *(move.topic for move in moves)})
     has_directory_rate = any(key.config == throttles.DIRECTORY_RATE for key in claims)
     relocating = {broker for _, _, broker in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
-    changes, in_use = throttle_claims.release_claims(claims, partitions, configs, moves, relocating)
+    changes, in_use, superseded = throttle_claims.release_claims(claims, partitions, configs, moves, relocating)
     # A service that has rejected a throttle also rejects its deletion. Then nothing is left to clear.
     failures: dict[ConfigKey, Failure] = {
         key: refusal
@@ -227,6 +230,7 @@ def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]
         remaining=tuple(render.uncleared_throttle(place, reason, command) for place, reason in reasons.items()),
         notes=(render.throttle_in_use(throttle_claims.places(needed), command),) if needed else (),
         claims={key: claims[key] for key in in_use.keys() | failures.keys()},
+        superseded=superseded,
         transient_failure=next(filter(is_transient, failures.values()), None),
     )
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from typing import Any
 
+from kcli.reassignments.plan.throttles import FOLLOWER_RATE
 from tests.conformance.checks import Bench
 from tests.support.broker import RunningKcli, kcli
 from tests.support.clients import consume, produce
@@ -90,7 +91,7 @@ def emptied(cluster: Moved) -> None:
         client.process.send_signal(signal.SIGINT)
         said, code = _output_and_code(client.wait(WAIT_S))
     assert code == 130, said
-    assert "Resume with: kcli reassign apply plan.json --bootstrap-server" in said
+    assert "Resume with: kcli reassign apply plan.json --throttle 150000 --bootstrap-server" in said
     assert "Still moving, with the throttle: orders-" in said, said
     assert "Would clear the throttle of topic orders." in cluster.part("unthrottle", "--force", "--dry-run")[0]
 
@@ -126,14 +127,52 @@ def stopped(cluster: Moved) -> None:
     assert cluster.holds(3) == []
 
 
+def shared(cluster: Moved) -> None:
+    """Two operators share a cluster with a standing throttle; one rolls back a move to a broker that has died."""
+    standing = ("configs", "--entity-type", "brokers", "--entity-name", "2")
+    assert cluster.run(*standing, "--alter", "--add-config", f"{FOLLOWER_RATE}=70000000")[1] == 0
+    for name, topic, replicas in (("long", "orders", [0, 2]), ("short", "audit", [0, 3])):
+        row = {"topic": topic, "partition": 0, "replicas": replicas}
+        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [row]}))
+    with cluster.begin("apply", "long.json", "--throttle", "1kB", *LOOK) as client:
+        until(cluster.moving, WAIT_S, "the long move to begin", SLOW_STEP_S)
+        line = ("reassign", "apply", "short.json", "--throttle", FAST, "--bootstrap-server", cluster.bootstrap, *LOOK)
+        with RunningKcli(*line, cwd=cluster.folder, XDG_STATE_HOME=str(cluster.folder / "other")) as other:
+            output, code = _output_and_code(other.wait(WAIT_S))
+        assert (code, "The throttle stays on brokers 0,3 for other moves." in output) == (0, True), output
+        assert f"{FOLLOWER_RATE}=1000 " in cluster.run(*standing[:-1], "3", "--describe")[0]
+        client.process.kill()
+    cluster.nodes[2].stop()
+    output, code = cluster.part("rollback", *LOOK)
+    assert "Cancelled the moves in progress: orders-0." in output, output
+    assert (code, "The throttle of broker 2 is not cleared: it is not alive." in output) == (1, True), output
+    assert "Replicas: 3,0\t" in cluster.run("topics", "--describe", "--topic", "orders")[0]
+    cluster.nodes[2].start()
+    until(lambda: cluster.part("unthrottle", "--leftovers")[1] == 0, WAIT_S, "broker 2 to be back", SLOW_STEP_S)
+    until(lambda: f"{FOLLOWER_RATE}=70000000 " in cluster.run(*standing, "--describe")[0], WAIT_S, "the standing rate")
+
+
+def superseded(cluster: Moved) -> None:
+    """A move that gets its former replicas as a new target does not end. That is why a rollback cancels first."""
+    for name, replicas in (("there", [0, 2]), ("back", [3, 0])):
+        row = {"topic": "orders", "partition": 0, "replicas": replicas}
+        (cluster.folder / f"{name}.json").write_text(json.dumps({"version": 1, "partitions": [row]}))
+        execute = ("--execute", "--additional", "--throttle", "1000", "--reassignment-json-file", f"{name}.json")
+        assert cluster.run("reassign", *execute)[1] == 0
+    [move] = cluster.moving()
+    assert (move["replicas"], move["addingReplicas"], move["removingReplicas"]) == ([3, 0, 2], [2], [2])
+    output, code = cluster.part("apply", "back.json", *LOOK)
+    assert (code, cluster.moving()) == (0, []), output
+
+
 def on(make: type[Node]) -> Callable[[Bench], str]:
-    """Both stories on nodes of a kind, for the table."""
+    """All stories on nodes of a kind, for the table."""
 
     def check(bench: Bench) -> str:
-        for story in (emptied, stopped):
+        for story in (emptied, stopped, shared, superseded):
             with Moved(bench.folder / f"safe-{story.__name__}", make) as cluster:
                 cluster.fill()
                 story(cluster)
-        return "a broker emptied, and a plan that stopped by itself"
+        return "a broker emptied, a plan that stopped by itself, two operators, and a superseded move"
 
     return check

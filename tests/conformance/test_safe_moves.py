@@ -25,3 +25,11 @@ def test_a_broker_is_emptied_by_clients_that_are_killed_and_stopped(cluster: Mov
 
 def test_it_stops_when_a_broker_dies_under_others(cluster: Moved) -> None:
     safe_moves.stopped(cluster)
+
+
+def test_two_operators_keep_each_others_throttles_and_a_rollback_cancels_first(cluster: Moved) -> None:
+    safe_moves.shared(cluster)
+
+
+def test_a_move_back_to_the_former_replicas_has_to_be_cancelled(cluster: Moved) -> None:
+    safe_moves.superseded(cluster)

@@ -377,7 +377,123 @@ KEEPING_DATA = (
 PLANNING: tuple[GuardBug, ...] = ()
 
 # Running reassignments, and their throttles.
-MOVING: tuple[GuardBug, ...] = ()
+DISK_TESTS = "tests/moves/test_disks.py"
+THROTTLE_TESTS = "tests/moves/test_throttles.py"
+RUN_TESTS = "tests/moves/test_runs.py"
+MOVING = (
+    GuardBug(
+        name="an-unsafe-plan-is-started",
+        file="kcli/reassignments/plan/first_look.py",
+        old="order.check(goal.max_disk)",
+        new="pass",
+        harm="a plan stops halfway, for lack of room",
+        tests=(DISK_TESTS,),
+    ),
+    GuardBug(
+        name="every-move-may-begin",
+        file="kcli/reassignments/plan/disk_order.py",
+        old="        if _fits(use, room):\n            startable",
+        new="        if True:\n            startable",
+        harm="a copy fills a disk before its room is free",
+        tests=(DISK_TESTS,),
+    ),
+    GuardBug(
+        name="copies-in-flight-take-no-room",
+        file="kcli/reassignments/plan/copies_in_flight.py",
+        old="space.used + sum(lacking.get(directory, {}).values())",
+        new="space.used",
+        harm="two operators fill one disk together",
+        tests=(DISK_TESTS,),
+    ),
+    GuardBug(
+        name="a-copy-is-never-cancelled-for-room",
+        file="kcli/reassignments/plan/copies_in_flight.py",
+        old="if excess > 0 and",
+        new="if False and",
+        harm="a copy and producers fill a disk together",
+        tests=(DISK_TESTS,),
+    ),
+    GuardBug(
+        name="the-broker-chooses-the-directory",
+        file="kcli/reassignments/run.py",
+        old="paths[broker][start.copy.key] = path",
+        new="pass",
+        harm="a new replica fills the fuller of two disks",
+        tests=(DISK_TESTS,),
+    ),
+    GuardBug(
+        name="rates-are-cleared-under-other-moves",
+        file="kcli/reassignments/plan/throttle_claims.py",
+        old="is_needed = key in others.keys",
+        new="is_needed = False",
+        harm="apply clears the throttle of somebody else's moves",
+        tests=(THROTTLE_TESTS,),
+    ),
+    GuardBug(
+        name="the-higher-rate-wins",
+        file="kcli/reassignments/plan/throttle_claims.py",
+        old="return key in others.keys and value",
+        new="return False and value",
+        harm="a second run raises the throttle of the first",
+        tests=(THROTTLE_TESTS,),
+    ),
+    GuardBug(
+        name="standing-rates-are-deleted",
+        file="kcli/reassignments/plan/throttle_claims.py",
+        old="return _setting(key, claim.former) if is_own",
+        new="return _setting(key, None) if is_own",
+        harm="a run deletes the operator's own throttle",
+        tests=(THROTTLE_TESTS,),
+    ),
+    GuardBug(
+        name="claims-are-not-recorded",
+        file="kcli/reassignments/run.py",
+        old="if any(actions.config_changes) or _owned(former.throttle) != _owned(self.state.throttle):",
+        new="if False:",
+        harm="a killed run forgets the throttles that it has replaced",
+        tests=(THROTTLE_TESTS,),
+    ),
+    GuardBug(
+        name="a-move-begins-without-its-throttle",
+        file="kcli/reassignments/run.py",
+        old="            raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))",
+        new="            return",
+        harm="partitions are copied at full speed in spite of --throttle",
+        tests=(THROTTLE_TESTS,),
+    ),
+    GuardBug(
+        name="a-replaced-topic-is-moved",
+        file="kcli/reassignments/plan/reconcile.py",
+        old="        return TOPIC_REPLACED",
+        new="        return None",
+        harm="a rollback changes the replicas of a new topic with the old name",
+        tests=(RUN_TESTS,),
+    ),
+    GuardBug(
+        name="a-rollback-does-not-cancel",
+        file="kcli/reassignments/plan/reconcile.py",
+        old="            self._turning.append(target)\n            self._request_cancellation(target)",
+        new="            self._pending.append(target)",
+        harm="a rollback waits for ever for the replica that was being added",
+        tests=(RUN_TESTS,),
+    ),
+    GuardBug(
+        name="moves-of-others-are-overwritten",
+        file="kcli/reassignments/plan/reconcile.py",
+        old="elif {*replicas} not in map(set, known_places):",
+        new="elif False:",
+        harm="a run takes back what somebody else has moved",
+        tests=(RUN_TESTS,),
+    ),
+    GuardBug(
+        name="requests-follow-at-another-cluster",
+        file="kcli/reassignments/run.py",
+        old="if isinstance(cause, ClusterChanged):",
+        new="if False:",
+        harm="a run goes on to query another cluster",
+        tests=(RUN_TESTS,),
+    ),
+)
 
 # Confirmations, journals and undo.
 CHANGES: tuple[GuardBug, ...] = ()

@@ -50,14 +50,35 @@ def _last_about(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignmen
 
 
 def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) -> RecordedReassignment | None:
-    """The entry of an earlier attempt at this plan, if it has left something to do."""
+    """The entry of an earlier attempt at this plan, unless another has concerned its partitions since."""
     entry = _last_about(entries, plan)
-    if entry is None or (entry.outcome == "done" and not entry.claims) or (undoes and entry.undoes != undoes):
+    if entry is None or (undoes and entry.undoes != undoes):
         return None
-    # A run may have named more log directories than its plan.
-    has_directories = plan.directories.items() <= ReassignmentPlan(entry.plan).directories.items()
-    has_replicas = {target[:3] for target in entry.plan} == {target[:3] for target in plan.targets}
-    return entry if has_directories and has_replicas else None
+    # A run may have named more log directories than its plan, and has not recorded the partitions that it skipped.
+    planned = {target.key: target for target in plan.targets}
+    is_same = all(
+        target.key in planned
+        and planned[target.key].replicas == target.replicas
+        and planned[target.key].directories.items() <= target.directories.items()
+        for target in entry.plan
+    )
+    return entry if is_same else None
+
+
+def throttle_in_force(entry: RecordedReassignment | None) -> int | str | None:
+    """The throttle of a run that was cut off. One that has reached its end has restored the former throttles."""
+    return entry.throttle if entry and entry.outcome in (None, "interrupted") else None
+
+
+def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
+    """A plan with what its first attempt has recorded."""
+    recorded = plan_of(entry)
+    return plan._replace(
+        targets=_merged(plan.targets, recorded.targets),
+        former=plan.former or recorded.former,
+        topic_ids={**recorded.topic_ids, **plan.topic_ids},
+        max_disk=recorded.max_disk or plan.max_disk,
+    )
 
 
 def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:

@@ -14,23 +14,17 @@ from kcli.reassignments.plan.reconcile import Goal, is_moving_to, missing_reason
 
 
 def can_resume(plan: ReassignmentPlan, entry: RecordedReassignment, cluster: Observation) -> bool:
-    """Whether the entry still tells where the partitions came from. Not if others have moved all of them since."""
-    if plan.former:
-        return True
+    """Whether the entry still tells where the partitions came from. Not if others have moved them since."""
     recorded = entries.plan_of(entry)
     replicas = _present_replicas(recorded, cluster)
-    return len(checks.changed_partitions(recorded, replicas)) < len(replicas)
-
-
-def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
-    """A plan with what its first attempt has recorded."""
-    recorded = entries.plan_of(entry)
-    return plan._replace(
-        targets=recorded.targets,
-        former=plan.former or recorded.former,
-        topic_ids={**recorded.topic_ids, **plan.topic_ids},
-        max_disk=recorded.max_disk or plan.max_disk,
-    )
+    if not {target.key for target in _existing_targets(plan, cluster)} <= {target.key for target in entry.plan}:
+        return False
+    if entry.outcome == "done":
+        is_in_place = all(replicas.get(target.key) in (None, target.replicas) for target in entry.plan)
+        is_for_successor = not plan.topic_ids and len(replicas) < len(_existing_targets(plan, cluster))
+        return is_in_place and not is_for_successor and cluster.moves.keys().isdisjoint(replicas)
+    changed = checks.changed_partitions(recorded, replicas)
+    return bool(plan.former) or not changed or len(changed) < len(replicas)
 
 
 def _existing_targets(plan: ReassignmentPlan, cluster: Observation) -> list[TargetReplicas]:

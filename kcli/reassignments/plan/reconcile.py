@@ -8,7 +8,7 @@ round decides again, from what the cluster shows then.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import ZERO_ID, TopicPartition
@@ -21,7 +21,7 @@ from kcli.reassignments.plan.copies_in_flight import copies_in_flight, partition
 from kcli.reassignments.plan.disk_order import DiskUse
 from kcli.reassignments.plan.next_batch import Pace, next_batch
 from kcli.reassignments.plan.observation import Observation
-from kcli.reassignments.plan.throttle_claims import ConfigChanges, Throttle, ThrottleUse
+from kcli.reassignments.plan.throttle_claims import ConfigChanges, OtherThrottles, Throttle, ThrottleUse
 
 # Brokers know of a change of the controller within this time. After it, a contradiction is somebody else's change.
 SETTLE_MS = 5_000
@@ -224,14 +224,14 @@ class _Round:
         overflows = {key: disk for key, disk in overflows.items() if key not in self._cancelling}
         self._end_hopeless_moves(overflows)
         moving = tuple(map(self._copy, self._moving))
-        moves = self._cluster.moves
-        own = {copy.key for copy in moving}
-        others = throttle_claims.other_throttles([moves[key] for key in moves.keys() - own], self._cluster.configs)
-        throttle = throttle_claims.follow_user(self._state.throttle, self._use(moving), self._cluster.configs, others)
+        others = self._other_throttles({copy.key for copy in moving})
+        throttle = throttle_claims.follow_user(
+            self._state.throttle, self._use_now(moving), self._cluster.configs, others
+        )
         copies = {target.key: self._copy(target) for target in (*self._turning, *self._pending)}
         starts = () if self._state.under_replicated else self._next_moves(copies, moving, throttle.rate)
         use = self._use((*moving, *(start.copy for start in starts)))
-        idle = {target.key for target in self._state.targets} - moves.keys()
+        idle = {target.key for target in self._state.targets} - self._cluster.moves.keys()
         throttle, changes = throttle_claims.claim_throttles(throttle, use, self._cluster.configs, others, idle)
         elections = () if self._state.under_replicated else self._elections()
         group = self._goal.pace.batch_size
@@ -461,6 +461,16 @@ class _Round:
                 sources = frozenset(self._cluster.replicas(copy.key))
                 routes[copy.key] = throttles.ReplicationRoute(sources, copy.destinations)
         return ThrottleUse(routes, frozenset(relocating))
+
+    def _use_now(self, moving: Collection[Copy]) -> ThrottleUse:
+        """Without the brokers of which it is only unknown whether they move a replica between their directories."""
+        relocating = {broker for copy in moving for broker in copy.relocating if (*copy.key, broker) in self._futures}
+        return self._use(moving)._replace(relocating=frozenset(relocating))
+
+    def _other_throttles(self, own: Collection[TopicPartition]) -> OtherThrottles:
+        moves = [move for key, move in self._cluster.moves.items() if key not in own]
+        relocating = {broker for topic, partition, broker in self._futures if (topic, partition) not in own}
+        return throttle_claims.other_throttles(moves, self._cluster.configs, relocating)
 
     def _next_moves(
         self, copies: Mapping[TopicPartition, Copy], moving: tuple[Copy, ...], rate: int | None

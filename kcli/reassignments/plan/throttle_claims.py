@@ -9,7 +9,7 @@ the cluster: by moves in progress whose replicas are listed. On the brokers of s
 rate stays until the last of them has ended.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import Reassignment, SettingChange, TopicPartition
@@ -48,29 +48,30 @@ class ThrottleUse(NamedTuple):
 class Throttle(NamedTuple):
     """The throttle of a run.
 
-    rate       bytes per second; None: the run changes no throttle
-    auto       the state of --throttle auto
-    inherited  the claims that earlier runs of this journal have not released
-    seen       the configs in the last round
-    use        that of the moves in the last round
+    rate         bytes per second; None: the run changes no throttle
+    is_new_rate  whether it was just given, and replaces whatever the moves in progress have
+    auto         the state of --throttle auto
+    inherited    the claims that earlier runs of this journal have not released
+    seen         the configs in the last round
+    use          that of the moves in the last round
+    was_alone    whether nobody else was moving replicas then
+    other_rates  the rates that others' moves have had during this run
     """
 
     rate: int | None = None
+    is_new_rate: bool = False
     auto: AutoThrottle | None = None
     claims: Claims = NO_CLAIMS
     inherited: Claims = NO_CLAIMS
     seen: Mapping[ConfigKey, str | None] = {}
     use: ThrottleUse = ThrottleUse()
+    was_alone: bool = True
+    other_rates: frozenset[str] = frozenset()
 
     @property
     def fixed_rate(self) -> int | None:
         """The rate, if the user has chosen it."""
         return None if self.auto else self.rate
-
-    def overriding(self, configs: ThrottleConfigs) -> "Throttle":
-        """For a run that was given a rate: what the brokers have now is not adopted."""
-        claims = {key: claim._replace(previous=configs.get(key, claim.previous)) for key, claim in self.claims.items()}
-        return self._replace(claims=claims)
 
     def with_auto(self, auto: AutoThrottle) -> "Throttle":
         """The rate is odd, so that it differs from every round one that a user may set."""
@@ -80,20 +81,26 @@ class Throttle(NamedTuple):
 class OtherThrottles(NamedTuple):
     """The throttles of others' moves in progress.
 
-    keys   the rates that limit them
-    rates  the values that were set for them, and are nobody's standing throttle
+    keys    the rates that limit them
+    rates   the values that were set for them, and are nobody's standing throttle
+    exists  whether there are such moves at all, with or without a throttle
     """
 
     keys: frozenset[ConfigKey] = frozenset()
     rates: frozenset[str] = frozenset()
+    exists: bool = False
 
 
-def other_throttles(moves: Iterable[Reassignment], configs: ThrottleConfigs) -> OtherThrottles:
+def other_throttles(
+    moves: Iterable[Reassignment], configs: ThrottleConfigs, relocating: Collection[int] = ()
+) -> OtherThrottles:
+    """`relocating` are the brokers on which others copy between log directories."""
     routes = throttles.replication_routes(moves, (), {})
     listed = throttles.listed_routes(routes, configs)
     throttled = throttles.listed_routes(routes, configs, wildcard=True)
     rates = {value for key in ThrottleUse(listed).rate_keys if (value := configs.get(key))}
-    return OtherThrottles(frozenset(ThrottleUse(throttled).rate_keys), frozenset(rates))
+    keys = ThrottleUse(throttled, frozenset(relocating)).rate_keys
+    return OtherThrottles(frozenset(keys), frozenset(rates), exists=bool(routes or relocating))
 
 
 def follow_user(throttle: Throttle, use: ThrottleUse, configs: ThrottleConfigs, others: OtherThrottles) -> Throttle:
@@ -105,32 +112,62 @@ def follow_user(throttle: Throttle, use: ThrottleUse, configs: ThrottleConfigs, 
         key: claim._replace(previous=claim.value) if configs.get(key) == claim.value else claim
         for key, claim in throttle.claims.items()
     }
-    followed = throttle._replace(claims=claims, seen={**throttle.seen, **configs})
+    followed = throttle._replace(
+        is_new_rate=False,
+        claims=claims,
+        seen={**throttle.seen, **configs},
+        was_alone=not others.exists,
+        other_rates=throttle.other_rates | others.rates,
+    )
+    if throttle.is_new_rate:
+        in_use = use.rate_keys & claims.keys() & configs.keys()
+        return followed._replace(claims=claims | {key: claims[key]._replace(previous=configs[key]) for key in in_use})
     if throttle.rate is not None and _is_cleared(use, claims, configs):
         return followed._replace(rate=None, auto=None, claims={})
-    recent = ThrottleUse({**throttle.use.routes, **use.routes}, throttle.use.relocating | use.relocating)
-    if throttle.rate is None:
-        recent = recent._replace(routes=throttles.listed_routes(recent.routes, configs))
-    new_rates = []
-    for key in recent.rate_keys:
-        value = configs.get(key)
-        if key in claims:
-            is_new = value not in (claims[key].value, claims[key].previous)
-        else:
-            is_new = throttle.rate is None and value != throttle.seen.get(key)
-        if value and is_new and not (key in others.keys and throttle.rate is not None and int(value) < throttle.rate):
-            new_rates.append(int(value))
-    if not new_rates:
+    watched = _watched_use(throttle, use, configs, others)
+    rate = min(_new_rates(throttle, watched.rate_keys, configs, others), default=None)
+    if rate is None:
         return followed
-    rate = min(new_rates)
-    for key in recent.rate_keys | claims.keys():
+    for key in watched.rate_keys | claims.keys():
         if configs.get(key) == str(rate):
             former = claims[key].former if key in claims else throttle.seen.get(key)
             claims[key] = ThrottleClaim(former, str(rate), previous=str(rate))
-    for key, replicas in throttles.replica_lists(recent.routes).items():
+    for key, replicas in throttles.replica_lists(watched.routes).items():
         former_replicas = throttles.parse_list(throttle.seen.get(key)) - replicas
         claims.setdefault(key, ThrottleClaim(throttles.list_text(former_replicas)))
     return followed._replace(claims=claims, rate=rate, auto=throttle.auto if rate == throttle.rate else None)
+
+
+def _watched_use(throttle: Throttle, use: ThrottleUse, configs: ThrottleConfigs, others: OtherThrottles) -> ThrottleUse:
+    """The moves on whose brokers a new rate can only be the user's.
+
+    No other run raises the rate of a move in progress. It may do so as soon as the move has ended; but a move also
+    ends within a round because the user has raised its rate. That is assumed if there is no sign of another run.
+    """
+    recent = ThrottleUse({**throttle.use.routes, **use.routes}, throttle.use.relocating | use.relocating)
+    is_alone = throttle.was_alone and not others.exists
+    if is_alone and len({configs[key] for key in recent.rate_keys & configs.keys()}) == 1:
+        use = recent
+    if throttle.rate is None:
+        return ThrottleUse(throttles.listed_routes(use.routes, configs), use.relocating if is_alone else frozenset())
+    return use
+
+
+def _new_rates(
+    throttle: Throttle, keys: Iterable[ConfigKey], configs: ThrottleConfigs, others: OtherThrottles
+) -> Iterator[int]:
+    for key in keys:
+        value, claim = configs.get(key), throttle.claims.get(key)
+        if claim:
+            is_new = value not in (claim.value, claim.previous, claim.borrowed)
+        else:
+            is_new = throttle.rate is None and value != throttle.seen.get(key)
+        if value and is_new and not _is_lower_for_others(throttle, key, value, others):
+            yield int(value)
+
+
+def _is_lower_for_others(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> bool:
+    return key in others.keys and value is not None and int(value) < (throttle.rate or 0)
 
 
 def _is_cleared(use: ThrottleUse, claims: Claims, configs: ThrottleConfigs) -> bool:
@@ -169,21 +206,24 @@ def claim_throttles(
     if throttle.rate is not None:
         for key in sorted(use.rate_keys & configs.keys()):
             claims[key] = _claim_rate(throttle, key, configs[key], others)
-            if claims[key].value != configs[key]:
+            if claims[key].value != configs[key] and not _is_lower_for_others(throttle, key, configs[key], others):
                 changes[key] = SettingChange(key.config, claims[key].value)
     return throttle._replace(claims=claims, use=use), (removals, changes)
 
 
 def _claim_rate(throttle: Throttle, key: ConfigKey, value: str | None, others: OtherThrottles) -> ThrottleClaim:
     claim = throttle.claims.get(key) or throttle.inherited.get(key)
-    if claim is None or (value is not None and value not in (claim.value, claim.previous)):
-        is_standing = value not in others.rates and not (claim and key in others.keys)
-        former = value if is_standing else claim.former if claim else None
-        claim = ThrottleClaim(former, borrowed=value if key in others.keys else None)
-    elif key not in throttle.claims and key in others.keys:
+    is_shared = key in others.keys
+    if claim is None or value not in (claim.value, claim.previous, claim.borrowed, None):
+        # Somebody else has set this value: as a standing throttle, or for a reassignment.
+        former = claim.former if claim else None
+        is_former_known = key in throttle.claims and former is not None and former not in throttle.other_rates
+        if not (value in throttle.other_rates or is_former_known or (claim and is_shared)):
+            former = value
+        claim = ThrottleClaim(former, borrowed=value if is_shared else None)
+    elif is_shared and key not in throttle.claims:
         claim = claim._replace(borrowed=value)
-    is_lower = key in others.keys and value is not None and int(value) < (throttle.rate or 0)
-    return claim._replace(value=value if is_lower else str(throttle.rate), previous=value)
+    return claim._replace(value=str(throttle.rate), previous=value)
 
 
 def _own_replicas(key: ConfigKey, claim: ThrottleClaim, listed: set[str], keys: Collection[TopicPartition]) -> set[str]:
@@ -193,10 +233,15 @@ def _own_replicas(key: ConfigKey, claim: ThrottleClaim, listed: set[str], keys: 
 
 
 class Release(NamedTuple):
-    """The changes that end claims, and the claims that stay: their config is unknown, or a move needs it."""
+    """The changes that end claims.
+
+    remaining   the claims that stay: their config is unknown, or a move needs it
+    superseded  the claims of standing rates that somebody has changed since. If that was another run, it deletes them
+    """
 
     changes: ConfigChanges
     remaining: Claims
+    superseded: Claims
 
 
 def release_claims(
@@ -210,8 +255,7 @@ def release_claims(
 
     relocating  the brokers that are copying between their log directories
     """
-    others = other_throttles(moves, configs)
-    in_use = others.keys | ThrottleUse(relocating=frozenset(relocating)).rate_keys
+    others = other_throttles(moves, configs, relocating)
     moving = {(move.topic, move.partition) for move in moves}
     idle = {*partitions} - moving
     changes = ConfigChanges()
@@ -219,7 +263,7 @@ def release_claims(
     for key in sorted(claims.keys() & configs.keys()):
         claim, value = claims[key], configs[key]
         if key.kind == "broker":
-            is_needed = key in in_use
+            is_needed = key in others.keys
             change = _release_rate(key, claim, value, others, is_needed=is_needed)
         elif claim.value is not None and value == claim.value:  # the whole list was replaced
             is_needed = any(topic == key.name for topic, _ in moving)
@@ -234,7 +278,12 @@ def release_claims(
             changes[key] = change
         if is_needed:
             remaining[key] = claim
-    return Release(changes, remaining)
+    superseded = {
+        key: claim
+        for key, claim in claims.items()
+        if key.kind == "broker" and key not in changes and claim.former not in (None, configs.get(key))
+    }
+    return Release(changes, remaining, superseded)
 
 
 def _release_rate(
@@ -242,7 +291,7 @@ def _release_rate(
 ) -> SettingChange | None:
     if is_needed:
         return _setting(key, claim.borrowed) if claim.borrowed and claim.borrowed != value == claim.value else None
-    is_own = value in (claim.value, claim.previous, None) or value in others.rates
+    is_own = value in (claim.value, claim.previous, claim.borrowed, None) or value in others.rates
     # The broker may have got the last change, and not show it yet.
     is_unconfirmed = value == claim.previous != claim.value
     return _setting(key, claim.former) if is_own and (value != claim.former or is_unconfirmed) else None

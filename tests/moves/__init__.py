@@ -1,0 +1,1 @@
+"""Whole reassignments on a model of a cluster."""

@@ -1,0 +1,169 @@
+"""The Admin port on the model of a cluster."""
+
+import contextlib
+import functools
+
+from kcli.client.model import Broker, Cluster, Partition, Reassignment, Setting, Topic, TopicListing
+from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.errors import Refused, Unreachable
+from kcli_protocol.errors import ErrorCode
+from tests.support.world import World
+
+SOURCES = {"broker": "DYNAMIC_BROKER_CONFIG", "topic": "DYNAMIC_TOPIC_CONFIG"}
+MAX_VALUE_BYTES = 32_767
+
+
+def request(method):
+    """Let the admin's `interfere` act before and after the work of a request."""
+
+    @functools.wraps(method)
+    def send(self, *arguments, **keywords):
+        self.interfere(method.__name__, arguments, is_done=False)
+        response = method(self, *arguments, **keywords)
+        self.interfere(method.__name__, arguments, is_done=True)
+        return response
+
+    return send
+
+
+class ModelAdmin:
+    """`rows_read` counts the partitions and replicas in its responses."""
+
+    def __init__(self, cluster, interfere=lambda name, arguments, is_done: None):
+        self.cluster = cluster
+        self.interfere = interfere
+        self.rows_read = 0
+
+    def within(self, timeout_ms):
+        return contextlib.nullcontext()
+
+    def cluster_id(self):
+        return "model"
+
+    def describe_features(self):
+        return World().describe_features()
+
+    @request
+    def describe_cluster(self, *, fenced=False):
+        alive = self.cluster.alive
+        brokers = [Broker(id_, f"host{id_}", 9092, fenced=id_ not in alive) for id_ in sorted(self.cluster.disks)]
+        return Cluster("model", min(alive), tuple(broker for broker in brokers if fenced or not broker.fenced))
+
+    @request
+    def list_topics(self):
+        return tuple(TopicListing(name, self.cluster.topic_ids[name], False) for name in sorted(self.cluster.topics))
+
+    @request
+    def describe_topics(self, names=None):
+        existing = self.cluster.topics.keys()
+        topics = tuple(
+            Topic(name, self.cluster.topic_ids[name], tuple(map(self._described, self.cluster.topics[name])))
+            for name in sorted(existing if names is None else existing & {*names})
+        )
+        self.rows_read += sum(len(topic.partitions) for topic in topics)
+        return topics
+
+    def _described(self, row):
+        offline = () if self.cluster.alive.issuperset(row.replicas) else tuple({*row.replicas} - self.cluster.alive)
+        return Partition(row.key[1], row.leader, row.replicas, row.isr, offline=offline)
+
+    @request
+    def list_partition_reassignments(self):
+        moving = sorted(self.cluster.moving.items())
+        return tuple(Reassignment(*key, row.replicas, row.adding, row.removing) for key, row in moving)
+
+    @request
+    def alter_partition_reassignments(self, targets):
+        return {key: self._reassign(self.cluster.partition(key), target) for key, target in targets.items()}
+
+    def _reassign(self, partition, target):
+        if partition is None:
+            return Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        if target is None and not partition.is_moving:
+            return Refused(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
+        if target is None:
+            return None if self.cluster.cancel(partition) else Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
+        if not all(map(self.cluster.open_disks, target)):
+            return Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "All log directories of a broker are closed.")
+        self.cluster.reassign(partition, target)
+        return None
+
+    @request
+    def elect_leaders(self, kind, partitions):
+        for key in partitions:
+            partition = self.cluster.partition(key)
+            partition.leader = partition.replicas[0]
+        return dict.fromkeys(partitions)
+
+    @request
+    def describe_log_dirs(self, broker, *, partitions=None):
+        self._check_alive(broker)
+        stored = {disk: [] for disk in self.cluster.disks[broker]}
+        rows = (
+            self.cluster.partitions() if partitions is None else filter(None, map(self.cluster.partition, partitions))
+        )
+        for row in rows:
+            for logs, is_future in ((row.logs, False), (row.futures, True)):
+                if broker in logs:
+                    stored[logs[broker].disk].append(StoredReplica(*row.key, logs[broker].size, 0, is_future))
+                    self.rows_read += 1
+        open_disks = self.cluster.open_disks(broker)
+        return tuple(
+            LogDirectory(
+                disk.path, 0, tuple(replicas), disk.capacity, max(0, disk.capacity - disk.used), disk not in open_disks
+            )
+            for disk, replicas in stored.items()
+        )
+
+    @request
+    def alter_replica_log_dirs(self, broker, moves):
+        self._check_alive(broker)
+        disks = {disk.path: disk for disk in self.cluster.open_disks(broker)}
+        responses = {}
+        for key, path in moves.items():
+            if path not in disks:
+                responses[key] = Refused(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
+            elif not self.cluster.move_to_disk(self.cluster.partition(key), disks[path]):
+                responses[key] = Refused(ErrorCode.REPLICA_NOT_AVAILABLE)
+        return dict.fromkeys(moves) | responses
+
+    def _check_alive(self, broker):
+        if broker not in self.cluster.alive:
+            raise Unreachable(f"Broker {broker} is not in the cluster, or not alive")
+
+    def _refusal(self, resource):
+        if resource.kind == "topic":
+            return None if resource.name in self.cluster.topics else Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        return None if int(resource.name) in self.cluster.alive else Refused(ErrorCode.NETWORK_EXCEPTION)
+
+    @request
+    def describe_configs(self, resources, names):
+        return {
+            resource: self._refusal(resource)
+            or tuple(
+                Setting(name, value, SOURCES[resource.kind])
+                for name, value in self.cluster.configs[resource].items()
+                if name in names
+            )
+            for resource in resources
+        }
+
+    @request
+    def incremental_alter_configs(self, changes):
+        responses = {resource: self._refusal(resource) for resource in changes}
+        for resource in (resource for resource in changes if responses[resource] is None):
+            assert len({change.name for change in changes[resource]}) == len(changes[resource]), "a config is repeated"
+            for change in changes[resource]:
+                _alter(self.cluster.configs[resource], change)
+        return responses
+
+
+def _alter(configs, change):
+    present = [item for item in configs.pop(change.name, "").split(",") if item]
+    if change.operation == "set":
+        configs[change.name] = change.value
+    elif change.operation == "append":
+        configs[change.name] = ",".join(dict.fromkeys([*present, *change.value.split(",")]))
+    elif change.operation == "subtract":
+        configs[change.name] = ",".join(item for item in present if item not in change.value.split(","))
+    assert len(configs.get(change.name, "")) <= MAX_VALUE_BYTES, "a config is too long"

@@ -1,0 +1,263 @@
+"""A model of Apache Kafka 4.4 for reassignments: a controller, disks, throttles, and copies that take time.
+
+It shares no code with kcli's decisions. `ModelAdmin` is a client of it.
+"""
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from functools import lru_cache
+
+LEADER_RATE, FOLLOWER_RATE = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
+LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"
+DIRECTORY_RATE, CORDONS = "replica.alter.log.dirs.io.max.bytes.per.second", "cordoned.log.dirs"
+NETWORK_RATE = 200_000_000  # bytes per second of a broker without a throttle
+DELETE_DELAY_S = 60  # file.delete.delay.ms
+
+
+@dataclass(eq=False)
+class Disk:
+    """`written` counts what producers have added, and `logs` the replicas, by which a broker chooses."""
+
+    broker: int
+    path: str
+    capacity: int = 0
+    used: int = 0
+    written: int = 0
+    logs: int = 0
+
+
+@dataclass(eq=False)
+class Log:
+    """A replica on a disk. `written_before` is the disk's `written` when it was created."""
+
+    disk: Disk
+    size: int = 0
+    written_before: int = 0
+
+
+@dataclass(eq=False)
+class ModelPartition:
+    key: tuple[str, int]
+    replicas: tuple[int, ...]
+    size: int
+    write_rate: int = 0
+    adding: tuple[int, ...] = ()
+    removing: tuple[int, ...] = ()
+    isr: tuple[int, ...] = ()
+    leader: int | None = None
+    logs: dict[int, Log] = field(default_factory=dict)
+    futures: dict[int, Log] = field(default_factory=dict)
+
+    @property
+    def is_moving(self):
+        return bool(self.adding or self.removing)
+
+
+@lru_cache(maxsize=4096)
+def _items(text):
+    return frozenset(text.split(","))
+
+
+class ModelCluster:
+    def __init__(self):
+        self.now_s = 0
+        self.disks = defaultdict(list)
+        self.alive = set()
+        self.topics = {}
+        self.topic_ids = {}
+        self.configs = defaultdict(dict)  # by kind and name
+        self.moving = {}
+        self.relocating = {}
+        self.growing = []
+        self._preferred = {}
+        self._deletions = []
+        self._topics_created = 0
+
+    def partition(self, key):
+        rows = self.topics.get(key[0], ())
+        return rows[key[1]] if key[1] < len(rows) else None
+
+    def partitions(self):
+        return (partition for rows in self.topics.values() for partition in rows)
+
+    def create_topic(self, name, partitions):
+        self._topics_created += 1
+        self.topics[name] = partitions
+        self.topic_ids[name] = f"id-{self._topics_created}"
+        for partition in partitions:
+            partition.isr = tuple(broker for broker in partition.replicas if broker in self.alive)
+            partition.leader = next(iter(partition.isr), None)
+            for broker in partition.replicas:
+                self._resize(self._create_log(partition, broker), partition.size)
+        self.growing += [partition for partition in partitions if partition.write_rate]
+
+    def delete_topic(self, name):
+        for partition in self.topics.pop(name):
+            for log in (*partition.logs.values(), *partition.futures.values()):
+                self._delete(log)
+            self.moving.pop(partition.key, None)
+            self.relocating.pop(partition.key, None)
+        self.growing = [partition for partition in self.growing if partition.key[0] != name]
+        self.configs.pop(("topic", name), None)
+
+    # -- disks
+
+    def open_disks(self, broker):
+        cordons = self.configs["broker", str(broker)].get(CORDONS, "").split(",")
+        return [disk for disk in self.disks[broker] if "*" not in cordons and disk.path not in cordons]
+
+    def _create_log(self, partition, broker):
+        """Like Kafka, it takes the directory with the fewest logs, however full that is."""
+        fewest = min(self.open_disks(broker) or self.disks[broker], key=lambda disk: disk.logs)
+        partition.logs[broker] = self._new_log(self._preferred.pop((*partition.key, broker), fewest))
+        return partition.logs[broker]
+
+    def _new_log(self, disk):
+        disk.logs += 1
+        return Log(disk, written_before=disk.written)
+
+    def _resize(self, log, size):
+        log.disk.used += size - log.size
+        log.size = size
+
+    def _delete(self, log):
+        log.disk.logs -= 1
+        self._deletions.append((self.now_s + DELETE_DELAY_S, log))
+
+    def move_to_disk(self, partition, disk):
+        """AlterReplicaLogDirs. Returns whether the broker has the replica; if not, it remembers the directory."""
+        log = partition.logs.get(disk.broker)
+        if log is None:
+            self._preferred[*partition.key, disk.broker] = disk
+            return False
+        future = partition.futures.get(disk.broker)
+        if future and future.disk is not disk:
+            self._delete(partition.futures.pop(disk.broker))
+        if log.disk is not disk and disk.broker not in partition.futures:
+            partition.futures[disk.broker] = self._new_log(disk)
+            self.relocating[partition.key] = partition
+        return True
+
+    # -- the controller
+
+    def reassign(self, partition, target):
+        removing = tuple(sorted({*partition.replicas} - {*target}))
+        partition.adding = tuple(sorted({*target} - {*partition.replicas})) or partition.adding
+        partition.removing = removing or partition.removing
+        partition.replicas = (*target, *removing)
+        for broker in {*partition.replicas} - partition.logs.keys():
+            self._create_log(partition, broker)
+        if partition.is_moving:
+            self.moving[partition.key] = partition
+            self._complete(partition)
+
+    def cancel(self, partition):
+        """Returns False if that would need an unclean election."""
+        if not {*partition.isr} - {*partition.adding}:
+            return False
+        self._drop(partition, partition.adding)
+        return True
+
+    def _complete(self, partition):
+        kept = {*partition.replicas} - {*partition.removing}
+        awaited = kept if len(partition.adding) < len(partition.removing) else {*partition.adding}
+        if awaited <= kept.intersection(partition.isr) and kept.intersection(partition.isr):
+            self._drop(partition, partition.removing)
+
+    def _drop(self, partition, brokers):
+        partition.replicas = tuple(broker for broker in partition.replicas if broker not in brokers)
+        partition.isr = tuple(broker for broker in partition.isr if broker not in brokers)
+        for broker in brokers:
+            for logs in (partition.logs, partition.futures):
+                if broker in logs:
+                    self._delete(logs.pop(broker))
+        partition.adding = partition.removing = ()
+        del self.moving[partition.key]
+        self._find_leader(partition)
+
+    def _find_leader(self, partition):
+        if partition.leader not in self.alive or partition.leader not in partition.isr:
+            candidates = (broker for broker in partition.replicas if broker in partition.isr and broker in self.alive)
+            partition.leader = next(candidates, None)
+
+    def kill_broker(self, broker):
+        self.alive.remove(broker)
+        self._preferred = {replica: disk for replica, disk in self._preferred.items() if replica[2] != broker}
+        for partition in self.partitions():
+            if broker in partition.isr:
+                partition.isr = tuple(member for member in partition.isr if member != broker) or partition.isr
+                self._find_leader(partition)
+
+    def start_broker(self, broker):
+        """Its former replicas catch up at once; new ones continue to be copied."""
+        self.alive.add(broker)
+        for partition in self.partitions():
+            if broker in partition.replicas:
+                self._find_leader(partition)
+                returned = {*partition.replicas} - {*partition.adding, *partition.isr}
+                if partition.leader is not None:
+                    partition.isr = (*partition.isr, *sorted(returned & self.alive))
+
+    # -- time
+
+    def throttle(self, partition, broker, side):
+        """The rate that limits a replica as a leader or as a follower; None if there is none."""
+        rate, replicas = {"leader": (LEADER_RATE, LEADERS), "follower": (FOLLOWER_RATE, FOLLOWERS)}[side]
+        listed = _items(self.configs["topic", partition.key[0]].get(replicas, ""))
+        value = self.configs["broker", str(broker)].get(rate)
+        return int(value) if value and ("*" in listed or f"{partition.key[1]}:{broker}" in listed) else None
+
+    def tick(self, seconds):
+        """Let time pass. Returns the logs that have grown by copying."""
+        self.now_s += seconds
+        while self._deletions and self._deletions[0][0] <= self.now_s:
+            self._resize(self._deletions.pop(0)[1], 0)
+        for partition in self.growing:
+            self._write(partition, partition.write_rate * seconds)
+        return [*self._copy_between_brokers(seconds), *self._copy_between_disks(seconds)]
+
+    def _write(self, partition, size):
+        partition.size += size
+        for broker, log in partition.logs.items():
+            log.disk.written += size
+            if broker in partition.isr or broker not in partition.adding:
+                self._resize(log, partition.size)
+        for log in partition.futures.values():
+            log.disk.written += size
+
+    def _copy_between_brokers(self, seconds):
+        copies = [
+            (partition, broker)
+            for partition in self.moving.values()
+            for broker in partition.adding
+            if broker in self.alive and broker not in partition.isr and partition.leader is not None
+        ]
+        senders = Counter(partition.leader for partition, _ in copies)
+        receivers = Counter(broker for _, broker in copies)
+        grown = []
+        for partition, broker in copies:
+            sent = (self.throttle(partition, partition.leader, "leader") or NETWORK_RATE) / senders[partition.leader]
+            received = (self.throttle(partition, broker, "follower") or NETWORK_RATE) / receivers[broker]
+            log = partition.logs[broker]
+            self._resize(log, min(partition.size, log.size + int(seconds * min(sent, received))))
+            grown += [log] * bool(log.size)
+            if log.size == partition.size:
+                partition.isr = (*partition.isr, broker)
+        for partition in [*self.moving.values()]:
+            self._complete(partition)
+        return grown
+
+    def _copy_between_disks(self, seconds):
+        copies = [(row, broker) for row in self.relocating.values() for broker in row.futures if broker in self.alive]
+        shares = Counter(broker for _, broker in copies)
+        grown = []
+        for partition, broker in copies:
+            rate = int(self.configs["broker", str(broker)].get(DIRECTORY_RATE, NETWORK_RATE)) / shares[broker]
+            log = partition.futures[broker]
+            self._resize(log, min(partition.size, log.size + int(seconds * rate)))
+            grown += [log] * bool(log.size)
+            if log.size == partition.size:
+                self._delete(partition.logs[broker])
+                partition.logs[broker] = partition.futures.pop(broker)
+        self.relocating = {key: partition for key, partition in self.relocating.items() if partition.futures}
+        return grown

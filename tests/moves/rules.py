@@ -1,0 +1,67 @@
+"""What must hold at every moment of a reassignment. These checks see the model, and the requests of each operator."""
+
+import math
+
+from tests.moves.cluster import CORDONS, DIRECTORY_RATE
+
+
+class Rules:
+    def __init__(self, cluster, max_disk):
+        self._cluster = cluster
+        self._max_disk = max_disk
+        # For each copy that an operator has begun with a throttle: the rate, and the brokers that were alive then.
+        self._throttled = {}
+
+    def before_request(self, actor, name, arguments):
+        if name == "alter_partition_reassignments":
+            for key, target in arguments[0].items():
+                if target is not None:
+                    self._check_move(actor, key, target)
+        elif name == "alter_replica_log_dirs" and actor.options.throttle > 0:
+            broker, paths = arguments
+            for key, path in paths.items():
+                log = self._cluster.partition(key).logs.get(broker)
+                if log and log.disk.path != path:
+                    rate = self._cluster.configs["broker", str(broker)].get(DIRECTORY_RATE)
+                    assert rate, f"{key} moves between the disks of broker {broker} without a throttle"
+        elif name == "elect_leaders":
+            assert len(arguments[1]) <= actor.options.pace.batch_size, "too many leaders change at once"
+            assert not self._cluster.moving.keys() & {*arguments[1]}, "a leader changes while its partition moves"
+        elif name == "incremental_alter_configs" and not actor.may_change_throttles:
+            names = {change.name for changes in arguments[0].values() for change in changes}
+            assert names <= {CORDONS}, f"a run without a throttle changes {names}"
+
+    def _check_move(self, actor, key, target):
+        partition = self._cluster.partition(key)
+        assert self._cluster.topic_ids[key[0]] == actor.topic_ids[key[0]], f"{key} of a replaced topic is moved"
+        assert not partition.is_moving, f"{key} gets a new target without a cancellation"
+        # So the racks of a partition are at all times those before the plan, those after it, or both.
+        assert {*target} in ({*actor.targets[key]}, {*actor.original[key]}), f"{key} takes a detour to {target}"
+        self._throttled.pop(key, None)
+        if actor.options.throttle > 0:
+            self._throttled[key] = (actor.options.throttle, {*self._cluster.alive})
+
+    def check_throttles(self):
+        """No copy is faster than its operator has allowed, whatever has become of that operator's process."""
+        for key, partition in self._cluster.moving.items():
+            limit, brokers = self._throttled.get(key, (None, set()))
+            copying = {*partition.adding} - {*partition.isr}
+            sides = [(broker, "follower") for broker in copying]
+            if copying and partition.leader not in partition.adding:
+                sides.append((partition.leader, "leader"))
+            for broker, side in sides:
+                if broker in brokers and broker in self._cluster.alive:
+                    rate = self._cluster.throttle(partition, broker, side)
+                    assert (rate or math.inf) <= limit, (
+                        f"{key} has a throttle of {rate}, not {limit}, on {side} {broker}"
+                    )
+
+    def check_disks(self, grown_logs):
+        """A disk with a growing copy passes its limit only by what producers have written since that copy began."""
+        for log in grown_logs:
+            disk = log.disk
+            copied = disk.used - (disk.written - log.written_before)
+            is_empty = log.size <= disk.written - log.written_before
+            assert is_empty or copied <= self._max_disk * disk.capacity, (
+                f"a copy fills {disk} beyond {self._max_disk:.0%}"
+            )

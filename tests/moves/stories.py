@@ -1,0 +1,66 @@
+"""Small clusters for tests that tell one story."""
+
+from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
+from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.plan.next_batch import Pace
+from tests.moves.admin import ModelAdmin
+from tests.moves.cluster import Disk, ModelCluster, ModelPartition
+from tests.moves.layouts import MB
+from tests.support.operator import Operator
+
+MAX_SECONDS = 4_000
+
+
+class Story:
+    """Four brokers with one disk of 1,000 MB each, and two operators on different machines. A round takes a second."""
+
+    def __init__(self, home):
+        self.cluster = ModelCluster()
+        for broker in range(4):
+            self.cluster.disks[broker] = [Disk(broker, "/data", 1000 * MB)]
+            self.cluster.alive.add(broker)
+        self.requests = []
+        self.ann, self.bob = (Operator(ModelAdmin(self.cluster, self._note), home / name) for name in ("ann", "bob"))
+
+    def _note(self, name, arguments, is_done):
+        if is_done:
+            self.requests.append((name, *arguments))
+
+    def topic(self, name, *replicas, megabytes=100, write_rate=0):
+        rows = [ModelPartition((name, index), row, megabytes * MB, write_rate) for index, row in enumerate(replicas)]
+        self.cluster.create_topic(name, rows)
+
+    def replicas(self, topic):
+        return [partition.replicas for partition in self.cluster.topics[topic]]
+
+    def configs(self):
+        """All configs, by broker or topic."""
+        return {name: dict(values) for (_, name), values in self.cluster.configs.items() if values}
+
+    def sent(self, name):
+        return [request[1:] for request in self.requests if request[0] == name]
+
+    def play(self, seconds, *operators):
+        for _ in range(seconds):
+            for operator in operators:
+                operator.step(1000 * self.cluster.now_s)
+            self.cluster.tick(1)
+
+    def finish(self, operator, *others, step_s=1):
+        """Play until this operator's run has ended, and return its report."""
+        while not operator.step(1000 * self.cluster.now_s):
+            for other in others:
+                other.step(1000 * self.cluster.now_s)
+            self.cluster.tick(step_s)
+            assert self.cluster.now_s < MAX_SECONDS, "\n".join(operator.output)
+        return operator.report
+
+
+def plan(**topics):
+    """The replicas of each topic's partitions, as in a plan of Kafka's tool. None leaves a partition out."""
+    targets = [(topic, index, row) for topic, rows in topics.items() for index, row in enumerate(rows) if row]
+    return ReassignmentPlan(tuple(TargetReplicas(*target, (ANY,) * len(target[2])) for target in targets))
+
+
+def options(megabytes_per_s=None, **pace):
+    return ApplyOptions(Pace(**pace), throttle=-1 if megabytes_per_s is None else megabytes_per_s * MB)

@@ -1,0 +1,85 @@
+"""No log directory passes its limit because of a move."""
+
+import pytest
+
+from kcli.errors import Failure, Refused
+from kcli_protocol.errors import ErrorCode
+from tests.moves.cluster import Disk
+from tests.moves.layouts import MB
+from tests.moves.stories import options, plan
+
+
+def test_a_copy_begins_only_when_the_replica_that_makes_room_is_deleted(story):
+    story.topic("full", (0,), (0,), (0,), megabytes=300)
+    story.topic("coming", (1,), megabytes=200)
+    story.ann.apply(plan(coming=[(0,)], full=[(2,)]))
+    story.play(60, story.ann)
+    assert (story.replicas("full")[0], story.replicas("coming")) == ((2,), [(1,)])
+    assert "Waiting for room in /data on broker 0: coming-0. The limit is 5m 0s." in story.ann.output
+    assert not story.finish(story.ann).failed
+    assert story.replicas("coming") == [(0,)]
+
+
+def test_a_plan_without_a_safe_order_changes_nothing(story):
+    story.topic("t", (0,), (1,), megabytes=600)
+    with pytest.raises(Failure, match=r"/data on broker 1 would be 250\.0 MB above 95% of 1\.0 GB"):
+        story.ann.apply(plan(t=[(1,), (0,)]), options(10))
+    assert (story.sent("alter_partition_reassignments"), story.configs(), story.ann.entries()) == ([], {}, [])
+
+
+def test_the_copies_of_another_operator_count_with_their_full_size(story):
+    story.topic("anns", (0,), megabytes=600)
+    story.topic("bobs", (1,), megabytes=600)
+    story.ann.apply(plan(anns=[(2,)]), options(1))
+    story.bob.apply(plan(bobs=[(2,)]))
+    story.play(1, story.ann)
+    report = story.finish(story.bob, step_s=10)
+    assert report.failures == ("bobs-0: There is no room: /data on broker 2 would be 250.0 MB above 95% of 1.0 GB.",)
+
+
+def test_what_is_written_during_a_throttled_copy_counts(story):
+    story.topic("t", (0,), megabytes=800, write_rate=MB)
+    story.ann.apply(plan(t=[(1,)]), options(10), write_rates={("t", 0): MB})
+    story.play(5, story.ann)
+    assert story.sent("alter_partition_reassignments") == []
+
+
+def test_a_copy_is_cancelled_when_producers_take_its_room(story):
+    story.topic("busy", (1,), megabytes=400, write_rate=MB)
+    story.topic("t", (0,), (0,), megabytes=250)
+    story.ann.apply(plan(t=[(1,), (2,)]), options(1))
+    story.cluster.disks[1][0].used += 250 * MB
+    story.play(100, story.ann)
+    assert story.cluster.disks[1][0].used < 950 * MB
+    assert story.replicas("t") == [(0,), (2, 0)]
+    assert "Cancelled the moves in progress: t-0." in story.ann.output
+
+
+def test_a_new_replica_is_created_in_a_directory_with_room(story):
+    story.cluster.disks[1] = [Disk(1, "/a", 1000 * MB, used=900 * MB), Disk(1, "/b", 1000 * MB, logs=9)]
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]))
+    story.play(1, story.ann)
+    assert story.cluster.partition(("t", 0)).logs[1].disk.path == "/b"
+
+
+def test_a_resumed_run_keeps_the_limit_of_its_first_attempt(story):
+    story.topic("t", (0,), (0,), megabytes=200)
+    story.ann.apply(plan(t=[(1,), (1,)]), options(10, batch_size=1)._replace(disk_limit=0.5))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.cluster.disks[1][0].used += 200 * MB
+    story.ann.apply(plan(t=[(1,), (1,)]))
+    assert "above 50% of" in story.finish(story.ann, step_s=10).failures[0]
+
+
+def test_a_cluster_that_does_not_describe_its_directories_is_warned_of(story):
+    def reject(name, arguments, is_done):
+        if name == "describe_log_dirs":
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION)
+
+    story.topic("t", (0,))
+    story.ann.admin.interfere = reject
+    story.ann.apply(plan(t=[(1,)]))
+    assert not story.finish(story.ann).failed
+    assert "Warning: the cluster does not report the free space of broker 1, so it is not checked." in story.ann.output

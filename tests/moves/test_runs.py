@@ -1,0 +1,223 @@
+"""Runs on a cluster that changes meanwhile: what they wait for, what they skip, and how they are rolled back."""
+
+import json
+
+import pytest
+
+from kcli.errors import ClusterChanged, LoginUnavailable, Refused, Unreachable
+from kcli_protocol.errors import ErrorCode
+from tests.moves.cluster import CORDONS
+from tests.moves.stories import options, plan
+
+
+def test_deleted_and_replaced_topics_are_skipped_by_a_run_and_by_its_rollback(story):
+    for topic in ("deleted", "replaced", "stays"):
+        story.topic(topic, (0,))
+    story.ann.apply(plan(stays=[(1,)], deleted=[(1,)], replaced=[(1,)]), options(batch_size=1))
+    story.cluster.delete_topic("deleted")
+    assert not story.finish(story.ann).failed
+    story.cluster.delete_topic("replaced")
+    story.topic("replaced", (1,))
+    story.ann.roll_back()
+    report = story.finish(story.ann)
+    assert (report.failed, story.replicas("stays"), story.replicas("replaced")) == (True, [(0,)], [(1,)])
+    assert story.ann.output[-2:] == [
+        "Skipped deleted-0: the topic does not exist.",
+        "Skipped replaced-0: the topic was deleted and created again.",
+    ]
+
+
+def test_the_rollback_of_an_entry_without_topic_ids_says_what_it_cannot_check(story):
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]))
+    story.finish(story.ann)
+    [path] = story.ann.home.rglob("*.json")
+    released_fields = ("cluster_id", "began", "action", "undoes", "plan", "former", "outcome")
+    path.write_text(json.dumps({field: json.loads(path.read_text())[field] for field in released_fields}))
+    story.ann.roll_back()
+    assert (story.finish(story.ann).failed, story.replicas("t")) == (False, [(0,)])
+    assert any("cannot check whether topic t was replaced" in line for line in story.ann.output)
+
+
+@pytest.mark.parametrize("has_begun", [False, True])
+def test_a_partition_that_somebody_else_moves_is_left_alone(has_begun, story):
+    story.topic("t", (0,), (0,))
+    story.ann.apply(plan(t=[(1,), (1,)]), options(10, batch_size=2 if has_begun else 1))
+    story.play(1, story.ann)
+    partition = story.cluster.partition(("t", 1))
+    if has_begun:
+        story.cluster.cancel(partition)
+    story.cluster.reassign(partition, (3,))
+    assert story.finish(story.ann).failures[0].startswith("t-1: Another client has changed the replicas")
+    story.play(1)
+    assert story.replicas("t") == [(1,), (3,)]
+
+
+def test_a_move_that_somebody_has_cancelled_is_not_started_again(story):
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(2, story.ann)
+    story.cluster.cancel(story.cluster.partition(("t", 0)))
+    assert story.finish(story.ann).failures == ("t-0: Neither in place nor moving: the reassignment was cancelled.",)
+
+
+def test_a_dead_broker_holds_up_only_the_moves_that_need_it(story):
+    story.topic("t", (0, 3), (0,), (0, 3))
+    story.cluster.kill_broker(3)
+    story.ann.apply(plan(t=[(1, 3), (3,), (3, 0)]))
+    assert story.finish(story.ann).failures == ("t-1: The move needs broker 3, which is not alive.",)
+    assert story.replicas("t") == [(1, 3), (0,), (3, 0)]
+
+
+def test_a_resumed_run_gives_up_a_move_that_waits_for_a_replica_that_it_keeps(story):
+    story.topic("t", (0, 1, 2))
+    story.ann.apply(plan(t=[(3, 2)]), options(10))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.cluster.kill_broker(2)
+    story.ann.apply(plan(t=[(3, 2)]), options(abort=False, broker_timeout_ms=30_000))
+    report = story.finish(story.ann)
+    assert (report.data["outcome"], report.data["awaited"][0]["brokers"], story.cluster.moving) == ("stopped", [2], {})
+    assert "Waiting for broker 2, which is not alive: t-0. The limit is 30 s." in story.ann.output
+
+
+def test_a_copy_that_never_catches_up_is_given_up(story):
+    story.topic("t", (0,), write_rate=2_000)
+    story.ann.apply(plan(t=[(1,)]), options()._replace(throttle=1_000))
+    report = story.finish(story.ann, step_s=60)
+    assert report.failures == ("t-0: Gave up waiting for new replicas that do not catch up.",)
+    assert (story.cluster.moving, story.configs()) == ({}, {})
+
+
+def test_a_run_stops_for_other_partitions_unless_they_lagged_before(story):
+    story.topic("t", (0,))
+    story.topic("old", (0, 2))
+    story.topic("new", (0, 3))
+    story.cluster.kill_broker(2)
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(5, story.ann)
+    story.cluster.kill_broker(3)
+    assert story.finish(story.ann).data["underReplicated"] == [{"topic": "new", "partition": 0}]
+    assert story.replicas("t") == [(0,)]
+
+
+def test_partitions_at_min_insync_replicas_move_first(story):
+    story.topic("t", (0, 1, 2), (0, 1, 2))
+    story.cluster.configs["topic", "t"]["min.insync.replicas"] = "2"
+    story.cluster.partition(("t", 1)).isr = (0, 1)
+    story.ann.apply(plan(t=[(0, 1, 3)] * 2), options(batch_size=1))
+    story.play(1, story.ann)
+    assert story.sent("alter_partition_reassignments") == [({("t", 1): (0, 1, 3)},)]
+
+
+@pytest.mark.parametrize("failure", [Unreachable("Down."), LoginUnavailable("Down."), Refused(7, "Down.")])
+@pytest.mark.parametrize(("seconds", "outcome"), [(50, "done"), (70, "interrupted")])
+def test_a_failure_that_may_pass_is_retried_for_a_minute(failure, seconds, outcome, story):
+    def fail(name, arguments, is_done):
+        if 2 <= story.cluster.now_s < 2 + seconds:
+            raise failure
+
+    story.topic("t", (0,))
+    story.ann.admin.interfere = fail
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    assert story.finish(story.ann).data["outcome"] == outcome
+    assert story.ann.output.count("Waiting for the cluster, for up to 1m 0s: Down.") == 1
+    assert bool(story.configs()) == (outcome != "done"), "the throttle stays while the move goes on"
+
+
+def test_no_request_follows_when_another_cluster_answers(story):
+    requests = []
+
+    def fail(name, arguments, is_done):
+        requests.append(name)
+        raise ClusterChanged("host:9092", "model", "other")
+
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(1, story.ann)
+    story.ann.admin.interfere = fail
+    assert (story.finish(story.ann).failed, len(requests)) == (True, 1)
+
+
+def test_a_round_reads_the_plan_and_a_share_of_the_other_partitions(story):
+    story.topic("others", *[(0, 1)] * 20_000, megabytes=0)
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.ann.admin.rows_read = 0
+    story.play(20, story.ann)
+    assert story.ann.admin.rows_read < 20 * 2_100
+
+
+def test_leaders_change_in_groups_while_other_partitions_still_move(story):
+    story.topic("slow", (0,))
+    story.topic("t", *[(0, 1)] * 5)
+    story.ann.apply(plan(slow=[(2,)], t=[(1, 0)] * 5), options(1, batch_size=3))
+    story.play(5, story.ann)
+    assert [len(keys) for _, keys in story.sent("elect_leaders")] == [2, 2, 1]
+    assert ("slow", 0) in story.cluster.moving
+
+
+def test_a_cluster_without_elections_completes_the_plan(story):
+    def reject(name, arguments, is_done):
+        if name == "elect_leaders":
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, "Not here.")
+
+    story.topic("t", (0, 1))
+    story.ann.admin.interfere = reject
+    story.ann.apply(plan(t=[(1, 0)]))
+    assert not story.finish(story.ann).failed
+    assert story.ann.output[-1] == "The leaders of t-0 are left as they are: Not here."
+
+
+def test_a_rollback_cancels_a_move_to_a_dead_broker_and_restores_the_first_order(story):
+    story.topic("t", (2, 0))
+    story.ann.apply(plan(t=[(0, 3)]), options(1, broker_timeout_ms=1))
+    story.play(1, story.ann)
+    story.cluster.kill_broker(3)
+    story.finish(story.ann)
+    assert story.replicas("t") == [(0, 2)]
+    story.cluster.start_broker(3)
+    story.ann.apply(plan(t=[(0, 3)]))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.cluster.kill_broker(3)
+    story.ann.roll_back()
+    assert story.finish(story.ann).data["outcome"] == "done"
+    assert (story.replicas("t"), story.cluster.moving) == ([(2, 0)], {})
+
+
+def test_a_drain_that_is_typed_again_is_rolled_back_as_a_whole(story):
+    story.topic("t", (2,), (2,), megabytes=10)
+    drain = plan(t=[(0,), (1,)])._replace(cordons={2: ("*",)})
+    story.ann.apply(drain, options(10, batch_size=1))
+    story.play(1, story.ann)
+    story.ann.interrupt()
+    story.ann.apply(drain._replace(targets=drain.targets[1:], former={("t", 1): (2,)}))
+    story.finish(story.ann)
+    story.ann.roll_back()
+    story.finish(story.ann)
+    assert (story.replicas("t"), story.configs()) == ([(2,), (2,)], {})
+
+
+@pytest.mark.parametrize("is_own", [True, False])
+def test_a_rollback_lifts_a_cordon_in_its_way_only_if_kcli_has_set_it(is_own, story):
+    story.topic("t", (2,), megabytes=10)
+    if is_own:
+        story.ann.apply(plan()._replace(cordons={2: ("*",)}))
+        story.finish(story.ann)
+    story.cluster.configs["broker", "2"][CORDONS] = "*"
+    story.ann.apply(plan(t=[(0,)]))
+    story.finish(story.ann)
+    story.ann.roll_back()
+    assert story.finish(story.ann).failed != is_own
+    assert story.configs() == ({} if is_own else {"2": {CORDONS: "*"}})
+
+
+def test_a_rollback_leaves_out_what_somebody_else_has_moved_since(story):
+    story.topic("t", (0,), (0,))
+    story.ann.apply(plan(t=[(1,), (1,)]))
+    story.finish(story.ann)
+    story.bob.apply(plan(t=[(3,)]))
+    story.finish(story.bob)
+    story.ann.roll_back()
+    assert (story.finish(story.ann).failed, story.replicas("t")) == (True, [(3,), (0,)])

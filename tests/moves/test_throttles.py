@@ -1,0 +1,130 @@
+"""Throttles have an owner, and an interruption never adds load."""
+
+import pytest
+
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
+from tests.moves.layouts import MB
+from tests.moves.stories import options, plan
+
+
+def rate(story, topic, broker, index=0):
+    """The throttle of a new replica, in MB/s."""
+    bytes_per_s = story.cluster.throttle(story.cluster.partition((topic, index)), broker, "follower")
+    return bytes_per_s and bytes_per_s // MB
+
+
+@pytest.mark.parametrize("standing_list", ["*", "0:0,0:1", "7:1"])
+def test_standing_throttles_are_restored_also_by_a_later_process(standing_list, story):
+    story.topic("t", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
+    story.cluster.configs["topic", "t"][FOLLOWERS] = standing_list
+    standing = story.configs()
+    story.ann.apply(plan(t=[(1,)]), options(2))
+    story.play(3, story.ann)
+    story.ann.kill()
+    story.ann.apply(plan(t=[(1,)]))
+    story.play(3, story.ann)
+    assert rate(story, "t", 1) == 2
+    assert not story.finish(story.ann).failed
+    assert story.configs() == standing
+
+
+@pytest.mark.parametrize(("bobs_rate", "joint_rate"), [(1, 1), (2, 2), (50, 2), (None, 2)])
+def test_a_short_run_leaves_the_throttle_of_a_long_one(bobs_rate, joint_rate, story):
+    story.topic("t", (0,), (0,))
+    story.cluster.topics["t"][1].size = 5 * MB
+    story.ann.apply(plan(t=[(1,)]), options(2))
+    story.play(2, story.ann)
+    story.bob.apply(plan(t=[None, (1,)]), options(bobs_rate))
+    story.play(1, story.bob, story.ann)
+    assert rate(story, "t", 1) == joint_rate
+    assert not story.finish(story.bob).failed
+    assert rate(story, "t", 1) == 2
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_the_run_that_ends_last_clears_the_rate_and_the_first_restores_a_standing_one(story):
+    story.topic("short", (0,), megabytes=10)
+    story.topic("long", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
+    standing = story.configs()
+    story.ann.apply(plan(short=[(1,)]), options(2))
+    story.play(1, story.ann)
+    story.bob.apply(plan(long=[(1,)]), options(4))
+    story.finish(story.ann, story.bob)
+    assert rate(story, "long", 1) == 2
+    assert story.ann.output[-1].startswith("The throttle stays on brokers 0,1 for other moves.")
+    story.play(1, story.bob)
+    assert rate(story, "long", 1) == 4
+    story.finish(story.bob)
+    assert story.configs() == {}
+    story.ann.clear_leftovers()
+    assert story.configs() == standing
+
+
+def test_the_throttle_stays_after_an_interruption_until_the_moves_are_stopped(story):
+    story.topic("t", (2, 0))
+    story.ann.apply(plan(t=[(0, 1)]), options(1))
+    story.play(2, story.ann)
+    story.ann.interrupt()
+    assert (rate(story, "t", 1), story.ann.output[-4]) == (1, "Interrupted. Still moving, with the throttle: t-0.")
+    story.ann.stop()
+    story.finish(story.ann)
+    assert (story.replicas("t"), story.configs(), story.ann.entries()[0].outcome) == ([(2, 0)], {}, "stopped")
+
+
+def test_a_rate_that_another_tool_has_cleared_is_set_again(story):
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(2, story.ann)
+    for broker in "01":
+        story.cluster.configs["broker", broker].clear()
+    story.play(1, story.ann)
+    assert rate(story, "t", 1) == 1
+
+
+def test_a_run_continues_without_a_throttle_after_unthrottle(story):
+    story.topic("t", (0,), (0,), megabytes=400)
+    story.ann.apply(plan(t=[(1,), (2,)]), options(1, batch_size=1))
+    story.play(2, story.ann)
+    story.cluster.configs.clear()
+    story.play(8, story.ann)
+    assert (story.replicas("t"), story.configs()) == ([(1,), (2,)], {})
+
+
+def test_a_run_takes_over_the_throttle_that_kafkas_tool_has_set_for_its_moves(story):
+    story.topic("t", (0,), (0,), megabytes=10)
+    story.cluster.reassign(story.cluster.partition(("t", 0)), (1,))
+    story.cluster.configs["topic", "t"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    for broker in "01":
+        story.cluster.configs["broker", broker] |= dict.fromkeys((LEADER_RATE, FOLLOWER_RATE), str(2 * MB))
+    story.ann.apply(plan(t=[(1,), (2,)]))
+    story.play(1, story.ann)
+    assert rate(story, "t", 2, index=1) == 2
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_a_list_that_would_be_too_long_covers_all_replicas_for_the_time_of_the_run(story):
+    story.topic("t", *[(0, 1, 2)] * 2000, megabytes=0)
+    story.ann.apply(plan(t=[(1, 2, 3)] * 2000), options(1, batch_size=2000))
+    story.play(1, story.ann)
+    assert story.configs()["t"][LEADERS] == "*"
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_nothing_moves_on_a_cluster_that_takes_no_throttle(story):
+    def reject(name, arguments, is_done):
+        if name == "incremental_alter_configs":
+            raise Refused(ErrorCode.POLICY_VIOLATION, "Not here.")
+
+    story.topic("t", (0,))
+    story.ann.admin.interfere = reject
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    assert story.finish(story.ann).failed
+    assert story.ann.output == ["This cluster takes no throttle: Not here."]
+    assert (story.replicas("t"), story.ann.entries()) == ([(0,)], [])
