@@ -137,28 +137,40 @@ def _run_command(command: Sequence[str], environment: Mapping[str, str]) -> int:
     has_own_group = not os.isatty(STDIN)
     mark = f"KCLI_RUN_{secrets.token_hex(8).upper()}"
     guard.kill_heirs_at_exit(mark)
-    try:
-        with processes.fork_errors():
-            child = subprocess.Popen(
-                command, env={**environment, mark: "1"}, close_fds=False, start_new_session=has_own_group
-            )
-    except OSError as error:
-        return _cannot_run(command[0], error.strerror)
+    child: subprocess.Popen[bytes] | None = None
+    # The command may run, and be signalled through us, before Popen has returned.
+    early_signals: list[int] = []
 
-    def pass_on(number: int, frame: FrameType | None) -> None:
-        if has_own_group:
-            with suppress(ProcessLookupError):
-                os.killpg(child.pid, number)
-        elif number not in FROM_KEYBOARD or not _is_in_foreground():
-            child.send_signal(number)
+    def on_signal(number: int, frame: FrameType | None) -> None:
+        if child is None:
+            early_signals.append(number)
+        elif has_own_group or number not in FROM_KEYBOARD or not _is_in_foreground():
+            _send(child, number, to_group=has_own_group)
 
     with ExitStack() as handlers:
         for number in PASSED_ON:
             if signal.getsignal(number) != signal.SIG_IGN:
-                handlers.callback(signal.signal, number, signal.signal(number, pass_on))
+                handlers.callback(signal.signal, number, signal.signal(number, on_signal))
+        try:
+            with processes.fork_errors():
+                child = subprocess.Popen(
+                    command, env={**environment, mark: "1"}, close_fds=False, start_new_session=has_own_group
+                )
+        except OSError as error:
+            return _cannot_run(command[0], error.strerror)
         guard.kill_process_at_exit(child.pid, with_group=has_own_group)
+        for early_signal in early_signals:
+            _send(child, early_signal, to_group=has_own_group)
         code = child.wait()
     return AFTER_SIGNAL - code if code < 0 else code
+
+
+def _send(child: "subprocess.Popen[bytes]", number: int, *, to_group: bool) -> None:
+    with suppress(ProcessLookupError):
+        if to_group:
+            os.killpg(child.pid, number)
+        else:
+            child.send_signal(number)
 
 
 def _is_in_foreground() -> bool:
