@@ -76,6 +76,8 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Error
     if overwritten := [key for key in _changed_keys(change, current) if key in delivery.possibly_made]:
         names = _names(resources, overwritten)
         print_safely(f"Somebody else had changed {names} a moment ago. This command has replaced that.", err=True)
+    if resources.journal and change.action and not recorder.entry and delivery.possibly_made - former.keys():
+        print_safely("The former values could not be read, so this change cannot be undone.", err=True)
     return {**skipped, **delivery.results()}
 
 

@@ -104,6 +104,7 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         super().__init__(admin)
         self._topics = topics
         self._ids = {topic.name: topic.id for topic in topics}
+        self._configs: dict[str, dict[str, str]] = {}  # as they were last reported
 
     def plan(self, action: str | None, undoes: str | None = None) -> Change[str, RecordedTopic | None]:
         former = self._with_configs(self._topics)
@@ -117,12 +118,17 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         # A user may delete a topic without the permission to describe its configs.
         resources = [ConfigResource("topic", topic.name) for topic in topics]
         answers = if_allowed(lambda: self.admin.describe_configs(resources, defaults=())) if topics else None
-        configs = {
+        self._configs |= {
             resource.name: {row.name: row.value for row in rows if row.source == OWN_CONFIG and row.value is not None}
             for resource, rows in (answers or {}).items()
             if not isinstance(rows, Refused)
         }
-        return {topic.name: _recorded(topic, configs.get(topic.name)) for topic in topics}
+        return {topic.name: _recorded(topic, self._configs.get(topic.name)) for topic in topics}
+
+    def is_unchanged(self, former: RecordedTopic | None, actual: RecordedTopic | None) -> bool:
+        if former is not None and actual is not None and former["configs"] is None:
+            return former == {**actual, "configs": None}
+        return former == actual
 
     def is_visible(self, key: str, requested: RecordedTopic | None) -> bool:
         """Without ids, a topic that a producer has created again looks like the deleted one."""

@@ -23,6 +23,8 @@ PROTECTION_TESTS = "tests/unit/kcli/command_line/test_protection.py"
 MARK_TESTS = "tests/unit/kcli/client/connection/test_marks.py"
 REQUEST_TESTS = "tests/unit/kcli/client/transport/test_request_kinds.py"
 PRUNE_TESTS = "tests/unit/kcli/commands/manifest/test_pruning.py"
+CHANGE_TESTS = "tests/unit/kcli/changes/test_execution.py"
+LOSS_TESTS = "tests/unit/kcli/changes/test_losses.py"
 
 PINNED_CLUSTER = (
     GuardBug(
@@ -496,6 +498,127 @@ MOVING = (
 )
 
 # Confirmations, journals and undo.
-CHANGES: tuple[GuardBug, ...] = ()
+CHANGES = (
+    GuardBug(
+        name="a-replaced-topic-is-changed",
+        file="kcli/changes/execution.py",
+        old="if key not in skipped}",
+        new="}",
+        harm="a script deletes a topic that it has never seen",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-yes-covers-a-replaced-topic",
+        file="kcli/changes/execution.py",
+        old="if replaced and prompts.was_answered():",
+        new="if False:",
+        harm="the rest of a plan is carried out although the prompt is out of date",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-yes-covers-other-values",
+        file="kcli/changes/execution.py",
+        old="if change.is_derived or prompts.was_answered():",
+        new="if False:",
+        harm="undo overwrites a value that its prompt has not shown",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-shift-ignores-later-commits",
+        file="kcli/changes/execution.py",
+        old="if change.is_derived or prompts.was_answered():",
+        new="if prompts.was_answered():",
+        harm="a group is set back to an offset that it has left",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="the-protected-prompt-follows-the-last-read",
+        file="kcli/changes/execution.py",
+        old="    resources.approve()\n",
+        new="",
+        harm="the name of a context covers a topic that was replaced meanwhile",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-precondition-is-not-checked",
+        file="kcli/changes/execution.py",
+        old="        change.precondition()",
+        new="        pass",
+        harm="a topic that was empty at the prompt is deleted with its records",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-change-is-not-read-back",
+        file="kcli/changes/execution.py",
+        old="if self._not_shown:",
+        new="if False:",
+        harm="exit code 0 although the cluster has another value",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-timeout-counts-as-a-rejection",
+        file="kcli/changes/outcomes.py",
+        old=" and failure.code not in UNCERTAIN",
+        new="",
+        harm="the entry of a change that was made is lost",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="undo-ignores-topic-ids",
+        file="kcli/changes/undo.py",
+        old="entry.topic_ids.get(name, ZERO_ID)",
+        new="ZERO_ID",
+        harm="a new topic gets the retention or the offsets of a deleted one",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-failed-undo-counts-as-done",
+        file="kcli/changes/change_history.py",
+        old="entry.what == UNDO and entry.outcome == DONE",
+        new="entry.what == UNDO",
+        harm="the history calls a change undone that is in effect",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="a-repeated-change-forgets-its-former-values",
+        file="kcli/changes/recorder.py",
+        old="            self._take_over(unfinished)",
+        new="            pass",
+        harm="undo restores the values of the first attempt",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="unknown-configs-are-recorded",
+        file="kcli/commands/configs/resources.py",
+        old="return not is_plain or plan.looks_secret",
+        new="return plan.looks_secret",
+        harm="the history shows a plugin's token",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="all-records-are-counted-after-the-prompt",
+        file="kcli/commands/delete_records.py",
+        old="if offsets[deletion.partition] < 0",
+        new="if False",
+        harm="records that arrive during the prompt are deleted, too",
+        tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="compaction-loses-nothing",
+        file="kcli/topics/plan/retention.py",
+        old='return "compact" in str(after',
+        new='return False and "compact" in str(after',
+        harm="compaction is turned on without a prompt",
+        tests=(LOSS_TESTS,),
+    ),
+    GuardBug(
+        name="scripts-get-the-new-prompts",
+        file="kcli/command_line/prompts.py",
+        old=" and os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()",
+        new="",
+        harm="a script on a terminal stops at a prompt",
+        tests=(LOSS_TESTS,),
+    ),
+)
 
 BUGS = (*PINNED_CLUSTER, *PROTECTION, *KEEPING_DATA, *PLANNING, *MOVING, *CHANGES)

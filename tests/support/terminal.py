@@ -17,6 +17,18 @@ class TerminalText(io.StringIO):
         return True
 
 
+class SlowUser(TerminalText):
+    """A terminal at which something happens before the user answers."""
+
+    def __init__(self, answer, meanwhile=lambda: None):
+        super().__init__(answer)
+        self._meanwhile = meanwhile
+
+    def readline(self, size=-1):
+        self._meanwhile()
+        return super().readline(size)
+
+
 class Terminal:
     """What is shown is kept in `shown`."""
 

@@ -89,7 +89,13 @@ def delete_share_group_offsets(kafka: Routing, group: str, topics: Collection[st
         response: DeleteShareGroupOffsetsResponse = kafka.change_at(broker, request)
         return {group: error_of(response) or {row.topic_name: error_of(row) for row in response.responses}}
 
-    return _raise_error(kafka.change_at_coordinators([group], send)[group])
+    def find_results(_: list[str]) -> dict[str, dict[str, Refused | None]]:
+        """A second request would fail for the topics whose offsets the first one has deleted."""
+        starts = list_share_group_offsets(kafka, [group])[group]
+        is_deleted = not isinstance(starts, Refused) and {topic for topic, _ in starts}.isdisjoint(topics)
+        return {group: dict.fromkeys(topics)} if is_deleted else {}
+
+    return _raise_error(kafka.change_at_coordinators([group], send, find_results=find_results)[group])
 
 
 def _raise_error(response: Answer | Refused) -> Answer:

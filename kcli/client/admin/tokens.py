@@ -2,7 +2,7 @@
 
 import base64
 from collections.abc import Collection
-from typing import Any
+from typing import Any, NoReturn
 
 from kcli.client.admin import response_values
 from kcli.client.admin.routing import Routing
@@ -34,7 +34,16 @@ def create_delegation_token(
         times = (response.issue_timestamp_ms, response.expiry_timestamp_ms, response.max_timestamp_ms)
         return _token(response, tuple(renewers), times)
 
-    return kafka.request_at_controller(send)
+    def never_repeat(_: list[int]) -> NoReturn:
+        """A second request would create a second token, and the first one would stay valid unnoticed."""
+        raise Refused(
+            ErrorCode.REQUEST_TIMED_OUT,
+            "It is unknown whether the token was created: the request timed out, or its response was lost.",
+            "To see whether it exists:",
+            command=("delegation-tokens", "--describe"),
+        )
+
+    return kafka.request_at_controller(send, never_repeat)
 
 
 def renew_delegation_token(kafka: Routing, hmac: bytes, period_ms: int) -> int:

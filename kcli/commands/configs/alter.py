@@ -65,7 +65,7 @@ def alter(
         resources = Quotas(admin, entities)
         former = resources.read([*new, *deleted])
         change = ConfigChange(resources, former, plan.quotas(new, deleted, resources.current), ALTER)
-    return _carry_out(resources, change, dry_run=dry_run, yes=yes)
+    return change_configs(resources, change, dry_run=dry_run, yes=yes)
 
 
 def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
@@ -80,7 +80,7 @@ def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Repor
     if change.former == change.new:
         data = render.edit_data(resources.edit(change.former, change.new), changed=False)
         return Report("The values are already those before that change.\n", data)
-    return _carry_out(resources, change, dry_run=dry_run, yes=yes)
+    return change_configs(resources, change, dry_run=dry_run, yes=yes)
 
 
 def _alter_configs(
@@ -97,14 +97,15 @@ def _alter_configs(
     elif configs.settings:
         plan.unknown_loggers(configs.settings, names)
     try:
-        return _carry_out(configs, change, dry_run=dry_run, yes=yes)
+        return change_configs(configs, change, dry_run=dry_run, yes=yes)
     except Refused as refused:
         if is_rejection(refused):
             refused.advice = refused.advice or _suggest_name(admin, configs.resource, names)
         raise
 
 
-def _carry_out(resources: EntityConfigs, change: ConfigChange, *, dry_run: bool, yes: bool) -> Report:
+def change_configs(resources: EntityConfigs, change: ConfigChange, *, dry_run: bool, yes: bool) -> Report:
+    """Show a change of resources that were just read, and make it. Raises Failure."""
     edit = resources.edit(change.former, change.new)
     losses = find_losses(resources, change.former, change.new) if isinstance(resources, Configs) else Losses()
     lines = "".join(f"{line}\n" for line in (*render.changes(edit), *losses.lines))

@@ -282,16 +282,16 @@ def defaults(settings: Iterable[Setting], former: Mapping[str, str | None]) -> d
 
 def values_after(settings: Iterable[Setting], source: str | None, changes: Mapping[str, object]) -> dict[str, object]:
     """The values in effect at a broker after some were set or deleted at the level `source`."""
-    values: dict[str, object] = {}
+    levels: dict[str, dict[str | None, object]] = {}
     for setting in settings:
-        levels: dict[str | None, object] = {
-            row.source: row.value for row in setting.synonyms if row.name == setting.name
-        }
-        levels = {setting.source: setting.value, **levels} if not setting.synonyms else levels
-        if setting.name in changes:
-            levels[source] = changes[setting.name]
-        values[setting.name] = next((levels[level] for level in BROKER_LEVELS if levels.get(level) is not None), None)
-    return values
+        own_synonyms = [row for row in setting.synonyms if row.name == setting.name]
+        levels[setting.name] = {row.source: row.value for row in own_synonyms} or {setting.source: setting.value}
+    for name, value in changes.items():
+        levels.setdefault(name, {})[source] = value
+    return {
+        name: next((values[level] for level in BROKER_LEVELS if values.get(level) is not None), None)
+        for name, values in levels.items()
+    }
 
 
 def is_same_value(left: object, right: object) -> bool:

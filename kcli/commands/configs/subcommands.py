@@ -14,7 +14,7 @@ from kcli.command_line import options
 from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
-from kcli.commands.configs.resources import JOURNAL, Values, entities_of
+from kcli.commands.configs.resources import ALTER, JOURNAL, Configs, Values, entities_of
 from kcli.errors import Failure, Refused, Usage
 from kcli.reassignments.plan import throttles
 from kcli.report import Report
@@ -128,18 +128,25 @@ def diff(
 @options.output
 def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) -> Report:
     """Give the topic TO the settings of the topic FROM, and delete its others. Throttles are not copied."""
-    source_values, current = (_own_topic_settings(admin, topic) for topic in (source, destination))
+    ids = {topic.name: topic.id for topic in admin.describe_topics([source, destination])}
+    for topic in (source, destination):
+        if topic not in ids:
+            suggestion = did_you_mean(topic, (listed.name for listed in admin.list_topics()))
+            raise Failure(f"Topic '{topic}' does not exist", suggestion)
+    current, source_values = (_own_topic_settings(admin, topic) for topic in (destination, source))
     new = {name: value for name, value in source_values.items() if current.get(name) != value}
     deleted = [name for name in current if name not in source_values]
     if not new and not deleted:
         return Report("The topics have the same settings.\n", {"changed": False, "entity": [], "settings": []})
-    return alter.alter(admin, ConfigEntities(("topics",), (destination,)), new, deleted, dry_run=dry_run, yes=yes)
+    configs = Configs(admin, ConfigEntities(("topics",), (destination,)))
+    values = {**new, **dict.fromkeys(deleted)}
+    configs.read(values)  # for the defaults, and for the records that would be lost
+    former = {name: current.get(name) for name in values}
+    change = alter.ConfigChange(configs, former, values, ALTER, {destination: ids[destination]}, is_derived=True)
+    return alter.change_configs(configs, change, dry_run=dry_run, yes=yes)
 
 
 def _own_topic_settings(admin: Admin, topic: str) -> dict[str, str]:
-    if not admin.describe_topics([topic]):
-        suggestion = did_you_mean(topic, (listed.name for listed in admin.list_topics()))
-        raise Failure(f"Topic '{topic}' does not exist", suggestion)
     return {
         setting.name: setting.value
         for setting in _settings(admin, "topics", topic)

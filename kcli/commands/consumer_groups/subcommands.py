@@ -83,9 +83,10 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
         raise Usage(f"FROM and TO are the same group: {source}")
     lookup.describe_groups(admin, [source], {})
     _require_inactive(admin, target)
+    committed = lookup.committed_offsets(admin, [target], {})
     # The offsets are read again after the ids, so that those of a replaced topic do not pass for its successor's.
     ids = topic_ids(admin, {name for name, _ in lookup.committed_offsets(admin, [source], {})[source]})
-    committed = {name: lookup.committed_offsets(admin, [name], {})[name] for name in (source, target)}
+    committed |= lookup.committed_offsets(admin, [source], {})
     scopes = plan.parse_scopes(topic)
     offsets: dict[TopicPartition, CommittedOffset] = {
         key: offset

@@ -7,7 +7,7 @@ from kcli.command_line import cluster_names, dry_runs, options
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import SchemaFile, explaining
-from kcli.commands.schemas.resources import DEFAULT, NO_VERSIONS, Compatibility, Registration, VersionDeletion
+from kcli.commands.schemas.resources import DEFAULT, NO_VERSIONS, Compatibility, Registration, VersionDeletion, pinned
 from kcli.errors import Setup, Usage, few_of
 from kcli.records.registry import NOT_FOUND, RegistryRefused
 from kcli.records.registry.client import RegistryClient
@@ -30,6 +30,7 @@ CONFLICT, INVALID_SCHEMA = 409, 42201
 @options.output
 def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize: bool, dry_run: bool) -> Report:
     """Add FILE as the next version of SUBJECT, unless it has this schema already."""
+    same_cluster = None if dry_run else pinned(registry)
     latest = arguments.latest_version(registry, subject)
     schema = arguments.load(registry, subject, file, latest)
     if dry_run:
@@ -40,7 +41,7 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
         return dry_runs.report([f"register {file.path} as a new version of {subject}"])
     registration = Registration(registry, schema, normalize=normalize)
     try:
-        carry_out(Change(registration, {subject: False}, {subject: True}))
+        carry_out(Change(registration, {subject: False}, {subject: True}, precondition=same_cluster))
     except RegistryRefused as refusal:
         if refusal.code == INVALID_SCHEMA:
             raise Setup(f"{file.path}: {refusal.message}") from refusal
@@ -86,6 +87,7 @@ def compatibility(
     """
     if reset and (level is not None or subject is None):
         raise Usage("--reset goes with a SUBJECT, and without --set")
+    same_cluster = pinned(registry) if (level is not None or reset) and not dry_run else None
     advice = None
     if subject is not None and arguments.latest_version(registry, subject) is None:  # a level may be set in advance
         suggestion = plan.did_you_mean(subject, registry.subjects())
@@ -96,7 +98,9 @@ def compatibility(
         return dry_runs.report([change])._replace(advice=advice)
     if level is not None or reset:
         key = subject or DEFAULT
-        carry_out(Change[str, str | None](Compatibility(registry), {key: former}, {key: level}))
+        carry_out(
+            Change[str, str | None](Compatibility(registry), {key: former}, {key: level}, precondition=same_cluster)
+        )
         current = level or registry.compatibility(subject)
     text = f"{subject or 'The default'}: {current}, before: {former}\n" if level or reset else f"{current}\n"
     data = {"subject": subject, "compatibility": current} | ({"former": former} if level or reset else {})
@@ -118,6 +122,7 @@ def delete(
     registry: RegistryClient, subject: str, version: int | str | None, permanent: bool, dry_run: bool, yes: bool
 ) -> Report:
     """Delete a subject or one of its versions. It asks first; a script has to say --yes."""
+    same_cluster = None if dry_run else pinned(registry)
     with explaining(registry, subject):
         existing = registry.versions(subject, deleted=True)
     active = arguments.active_versions(registry, subject)
@@ -131,7 +136,7 @@ def delete(
     registry.approve_change()
     consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
     prompt = Prompt(consequences, "Delete it?", yes, is_required=True, where=cluster_names.current())
-    carry_out(Change(resources, former, {subject: NO_VERSIONS}), prompt)
+    carry_out(Change(resources, former, {subject: NO_VERSIONS}, precondition=same_cluster), prompt)
     versions = sorted(resources.deleted.union(deletion.versions))
     text = f"Deleted {plan.number_ranges(versions)} of {subject}{' permanently' if permanent else ''}.\n"
     return Report(text, {"subject": subject, "versions": versions, "permanent": permanent})

@@ -7,13 +7,30 @@ from functools import partial
 from typing import NamedTuple
 
 from kcli.changes.resources import Errors, Resources, Value
+from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.commands.schemas import arguments, plan
-from kcli.errors import Failure
+from kcli.errors import ClusterChanged, Failure, Setup
 from kcli.records.registry import NOT_FOUND, RegistryRefused, Schema
 from kcli.records.registry.client import INSTANCE_FAILED, RegistryClient
 
 # The key of the registry's default level.
 DEFAULT = ""
+
+
+def pinned(registry: RegistryClient) -> Callable[[], None]:
+    """The precondition of a change: its registry still belongs to the cluster that it has now, if it names one."""
+    cluster_id = registry.kafka_cluster_id()
+
+    def check() -> None:
+        if cluster_id is None or (current := registry.kafka_cluster_id()) == cluster_id:
+            return
+        if current is not None:
+            raise ClusterChanged(registry.url, cluster_id, current)
+        raise Setup(
+            f"The schema registry at {registry.url} no longer says which cluster it belongs to", NOTHING_CHANGED
+        )
+
+    return check
 
 
 class _OfRegistry(Resources[str, Value]):

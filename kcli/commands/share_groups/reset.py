@@ -51,14 +51,14 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     preview = render.outlook(name, new_offsets, current, as_table=results.has_own_view(request))
     answers: Mapping[TopicPartition, Refused | None] = {}
     if request.execute and new_offsets:
-        former = {(name, key): start.offset if (start := current.get(key)) else None for key in new_offsets}
+        known = [key for key in new_offsets if name not in failed and key not in failed]
+        former = {(name, key): start.offset if (start := current.get(key)) else None for key in known}
         new = flattened({name: new_offsets})
         change = Change[GroupPartition, int | None](
             StartOffsets(admin), former, new, "reset-offsets", ids, is_derived=request.scenario.is_relative
         )
-        answers = by_group(carry_out(change, Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)))[
-            name
-        ]
+        prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
+        answers = by_group(carry_out(change, prompt))[name]
         if all(answers.values()):
             raise_first_error(answers)
     else:

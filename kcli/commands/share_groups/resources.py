@@ -31,8 +31,8 @@ class StartOffsets(GroupOffsets[int | None]):
     def _alter(self, group: str, offsets: Mapping[TopicPartition, int]) -> Errors[GroupPartition]:
         return errors_of_group(group, offsets, lambda: self.admin.alter_share_group_offsets(group, offsets))
 
-    def to_entry(self, former: Starts, new: Starts) -> Document:
-        return {"former": _rows(former), "new": _rows(new)}
+    def to_entry(self, former: Starts, new: Starts) -> Document | None:
+        return {"former": _rows(former), "new": _rows({key: new[key] for key in former})} if former else None
 
     def from_entry(self, entry: ChangeEntry) -> tuple[Starts, Starts]:
         """A partition that had not been read has no offset to restore."""
@@ -58,8 +58,8 @@ class _Deletion(ClusterResources[str, Starts]):
     def matches(self, key: str, actual: Starts, requested: Starts) -> bool:
         return all(offset is None for offset in actual.values())
 
-    def to_entry(self, former: Mapping[str, Starts], new: Mapping[str, Starts]) -> Document:
-        return {"former": [row for starts in former.values() for row in _rows(starts)]}
+    def to_entry(self, former: Mapping[str, Starts], new: Mapping[str, Starts]) -> Document | None:
+        return {"former": [row for starts in former.values() for row in _rows(starts)]} if former else None
 
 
 class ShareGroupDeletion(_Deletion):

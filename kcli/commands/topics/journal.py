@@ -65,7 +65,9 @@ def _create_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
         for row in rows
     ]
     raise_first_error(carry_out(TopicCreation(admin, topics).plan(UNDO, change.id), Prompt(lines, QUESTION, yes)))
-    return Report("".join(f"Created topic {topic.name}, without records.\n" for topic in topics), data)
+    text = "".join(f"Created topic {topic.name}, without records.\n" for topic in topics)
+    unknown = [row["topic"] for row in rows if row["configs"] is None]
+    return Report(text, data, advice=f"The former configs of {few_of(unknown)} are unknown." if unknown else None)
 
 
 def _creation_line(row: RecordedTopic) -> str:

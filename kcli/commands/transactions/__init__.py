@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 import click
 
-from kcli import KAFKA_VERSION
+from kcli import KAFKA_VERSION, guard
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
@@ -118,6 +118,9 @@ def abort(
     """Abort a transaction in one partition. This is for hanging ones, which their coordinator does not know."""
     key = (topic, partition)
     if start_offset is not None:
+        if not dry_run:
+            # The prompt of a protected context may wait for hours, so the transaction is looked up after it.
+            guard.approve_change()
         producer = plan.find_open_transaction(_producers(admin, key, None), key, start_offset)
         producer_id, producer_epoch = producer.producer_id, producer.epoch
         coordinator_epoch = producer.coordinator_epoch

@@ -1,6 +1,5 @@
 """Every question names its cluster, and a yes counts only for what the user has seen."""
 
-import io
 import re
 from pathlib import Path
 
@@ -9,6 +8,7 @@ import pytest
 import kcli
 from kcli.client.model.groups import CommittedOffset
 from kcli.command_line.cluster_names import cluster_name
+from tests.support.terminal import SlowUser
 from tests.support.world import Script, run
 
 WORLD = """broker 1
@@ -31,21 +31,6 @@ ABOUT_THE_GROUP = [
     "consumer-groups --reset-offsets --group app --topic t --shift-by 1 --execute",
     "consumer-groups --delete --all-groups",
 ]
-
-
-class SlowUser(io.StringIO):
-    """A terminal at which something happens before the user answers."""
-
-    def __init__(self, answer, meanwhile=lambda: None):
-        super().__init__(answer)
-        self._meanwhile = meanwhile
-
-    def isatty(self):
-        return True
-
-    def readline(self, size=-1):
-        self._meanwhile()
-        return super().readline(size)
 
 
 @pytest.fixture

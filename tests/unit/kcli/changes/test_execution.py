@@ -1,0 +1,255 @@
+"""The rules of every change, by example. `tests/interference` disturbs all commands at all of their requests."""
+
+import json
+import stat
+from pathlib import Path
+
+import pytest
+
+from kcli.client.model.groups import CommittedOffset
+from kcli.errors import Refused, Unreachable
+from kcli_protocol.errors import ErrorCode
+from tests.support.terminal import SlowUser
+from tests.support.world import Script, run
+
+WORLD = """broker 1
+topic t 1:1:1 1:1:1
+log t 0 0 100
+set t retention.ms=1000
+group app Classic consumer Empty
+commit app t 0 80
+commit app t 1 0
+share jobs Empty
+begin jobs t 0 80"""
+SET_RETENTION = "configs alter t --add-config retention.ms=7d"
+RESET = "consumer-groups reset-offsets app -t t:0 --to-offset 10 --execute"
+TIMEOUT = Refused(ErrorCode.REQUEST_TIMED_OUT)
+
+
+class Session:
+    """A user with a cluster in memory, which can be disturbed at its next call of a method."""
+
+    def __init__(self, home: Path) -> None:
+        self.home = home
+        self.script = Script(home)
+        self.script(WORLD)
+        self.world = self.script.world
+
+    def kcli(self, line: str) -> tuple[str, str, int]:
+        return run(line.split(), self.world, self.home)
+
+    def history(self) -> list[tuple[str, str, bool]]:
+        changes = json.loads(self.kcli("history --json")[0])["changes"]
+        return [(change["what"], change["outcome"], change["undone"]) for change in changes]
+
+    def after_next(self, method: str, action) -> None:
+        def disturbed(*arguments, **options):
+            delattr(self.world, method)
+            result = getattr(self.world, method)(*arguments, **options)
+            action()
+            return result
+
+        setattr(self.world, method, disturbed)
+
+    def time_out_after_work(self, method: str, *, stays_silent: bool = False) -> None:
+        def fail():
+            if stays_silent:
+                self.world.refusals["describe_configs"] = self.world.refusals["list_group_offsets"] = TIMEOUT.code
+            raise TIMEOUT
+
+        self.after_next(method, fail)
+
+    def replace_topic(self) -> None:
+        self.world.add("t", self.world.topics["t"].partitions)
+        self.world.settings["t"] = {"retention.ms": "604800000"}
+        self.world.committed["app"].clear()
+        self.world.begins["jobs"].clear()
+
+    @property
+    def retention(self) -> str:
+        return self.world.settings["t"]["retention.ms"]
+
+
+@pytest.fixture
+def session(tmp_path: Path) -> Session:
+    return Session(tmp_path)
+
+
+@pytest.mark.parametrize(
+    "line", [SET_RETENTION, RESET, "share-groups reset-offsets jobs -t t:0 --to-offset 10 --execute"]
+)
+def test_undo_skips_and_reports_a_topic_that_was_replaced(session, line):
+    session.kcli(line)
+    session.replace_topic()
+    out, err, code = session.kcli("undo")
+    assert ("Topic 't' was deleted and created again" in out + err, code) == (True, 1)
+    assert (session.retention, session.world.committed["app"], session.world.begins["jobs"]) == ("604800000", {}, {})
+    assert [is_undone for _, _, is_undone in session.history()] == [False]
+
+
+def test_a_script_skips_a_topic_that_is_replaced_before_its_last_read(session):
+    session.after_next("describe_configs", session.replace_topic)
+    out, _, code = session.kcli("topics delete t")
+    assert ("was deleted and created again" in out, code, "t" in session.world.topics) == (True, 1, True)
+
+
+def test_a_read_settles_a_timeout(session):
+    session.time_out_after_work("incremental_alter_configs")
+    assert session.kcli(SET_RETENTION) == ("Completed updating config for topic t.\n", "", 0)
+    assert session.history() == [("alter", "done", False)]
+
+
+def test_a_timeout_that_no_read_settles_keeps_its_entry(session):
+    session.time_out_after_work("incremental_alter_configs", stays_silent=True)
+    _, err, code = session.kcli(SET_RETENTION)
+    assert ("It is unknown whether" in err, code, session.history()) == (True, 1, [("alter", "unknown", False)])
+    assert "(outcome unknown)" in session.kcli("configs history")[0]
+    assert (session.kcli("undo")[2], session.retention) == (0, "1000")
+
+
+def test_a_repeated_command_takes_over_the_former_values_of_an_unfinished_one(session):
+    session.time_out_after_work("alter_group_offsets", stays_silent=True)
+    assert [session.kcli(RESET)[2], session.kcli(RESET)[2]] == [1, 0]
+    assert session.history() == [("reset-offsets", "done", False)]
+    session.kcli("undo")
+    assert session.world.committed["app"]["t", 0].offset == 80
+
+
+def test_an_undo_can_be_repeated_until_it_is_done(session):
+    session.kcli(SET_RETENTION)
+    session.world.refusals["incremental_alter_configs"] = ErrorCode.NETWORK_EXCEPTION
+    assert session.kcli("undo")[2] == 1
+    assert session.history() == [("undo", "unknown", False), ("alter", "done", False)]
+    assert (session.kcli("undo")[2], session.retention) == (0, "1000")
+    assert session.history() == [("undo", "done", False), ("alter", "done", True)]
+
+
+def test_a_rejected_change_has_no_entry(session):
+    session.world.refusals["incremental_alter_configs"] = ErrorCode.POLICY_VIOLATION
+    assert (session.kcli(SET_RETENTION)[2], session.history()) == (1, [])
+
+
+def test_a_partly_rejected_change_keeps_the_part_that_was_made(session):
+    session.script("topic wide 1:1:1 1:1:1 1:1:1")
+    assert session.kcli("topics --alter --topic t,wide --partitions 3")[2] == 1
+    session.script("group busy Classic consumer Stable\nmember busy m-1 t:0\ncommit busy t 0 5")
+    assert session.kcli("consumer-groups --delete --group app --group busy")[2] == 1
+    assert session.history() == [("delete", "rejected", False), ("alter", "rejected", False)]
+    assert "delete of app: t-0 80 -> none, t-1 0 -> none (partly rejected)" in session.kcli("history")[0]
+
+
+def test_a_creation_is_in_the_journal_before_its_response(session):
+    def lose_the_cluster():
+        session.world.refusals["describe_topics"] = TIMEOUT.code
+        raise Unreachable("The broker closed the connection")
+
+    session.after_next("create_topics", lose_the_cluster)
+    assert (session.kcli("topics create new")[2], session.history()) == (1, [("create", "unknown", False)])
+    _, err, code = session.kcli("undo")
+    assert ("so undo does not delete it" in err, code, "new" in session.world.topics) == (True, 1, True)
+
+
+def test_exit_code_0_needs_the_result_in_the_cluster(session):
+    session.after_next("incremental_alter_configs", lambda: session.script("set t retention.ms=5"))
+    _, err, code = session.kcli(SET_RETENTION)
+    assert ("does not show it for retention.ms" in err, code) == (True, 1)
+
+
+def test_a_script_says_that_it_has_replaced_a_value_and_records_that_one(session):
+    session.after_next("describe_configs", lambda: session.script("set t retention.ms=5"))
+    _, err, code = session.kcli(SET_RETENTION)
+    assert (err, code) == ("Somebody else had changed retention.ms a moment ago. This command has replaced that.\n", 0)
+    session.kcli("undo")
+    assert session.retention == "5"
+
+
+def test_a_shift_ends_if_the_offset_has_changed_since_it_was_read(session):
+    session.after_next(
+        "list_group_offsets", lambda: session.world.committed.update(app={("t", 0): CommittedOffset(90)})
+    )
+    code = session.kcli("consumer-groups reset-offsets app -t t:0 --shift-by 1 --execute")[2]
+    assert (code, session.world.committed["app"]["t", 0].offset) == (1, 90)
+
+
+def test_a_yes_does_not_cover_a_value_that_was_not_shown(session, monkeypatch):
+    session.kcli(SET_RETENTION)
+    monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("set t retention.ms=99")))
+    _, err, code = session.kcli("undo")
+    assert ("Somebody else has changed retention.ms while the question waited" in err, code) == (True, 1)
+    assert session.retention == "99"
+
+
+def test_the_name_of_a_protected_context_does_not_cover_a_replaced_topic(session, monkeypatch):
+    session.kcli("context set prod --bootstrap-server kafka-1:9093 --protected")
+    monkeypatch.setattr("sys.stdin", SlowUser("prod\n", session.replace_topic))
+    _, err, code = session.kcli("topics delete t --context prod")
+    assert ("Topic 't' was deleted or replaced while the question waited" in err, code) == (True, 1)
+
+
+def test_a_yes_for_an_empty_topic_does_not_cover_later_records(session, monkeypatch):
+    session.script("topic empty 1:1:1")
+    monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("log empty 0 0 5")))
+    _, err, code = session.kcli("topics delete emp.*")
+    assert ("Topic 'empty' has got records" in err, code, "empty" in session.world.topics) == (True, 1, True)
+
+
+def test_a_yes_for_all_records_does_not_cover_later_ones(session, monkeypatch):
+    (session.home / "all.json").write_text('{"partitions": [{"topic": "t", "partition": 0, "offset": -1}]}')
+    monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("log t 0 0 130")))
+    out, err, _ = session.kcli("delete-records --offset-json-file all.json")
+    assert ("Consumed by the groups app, jobs." in err, "low_watermark: 100" in out) == (True, True)
+
+
+def test_undo_warns_that_a_group_has_consumed_more_since(session):
+    session.kcli(RESET)
+    session.script("commit app t 0 40")
+    assert "offset of group app in t-0 was changed again after" in session.kcli("undo --dry-run")[1]
+
+
+@pytest.mark.parametrize("method", ["describe_topics", "describe_configs"])
+@pytest.mark.parametrize("code", [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION])
+def test_a_read_that_is_not_allowed_does_not_block_a_change(session, method, code):
+    def reject(*arguments, **options):
+        raise Refused(code)
+
+    setattr(session.world, method, reject)
+    assert (session.kcli(SET_RETENTION)[2], session.retention) == (0, "604800000")
+
+
+@pytest.mark.parametrize(
+    "config",
+    ["my.plugin.token=Sesame", "my.plugin.api.key=Sesame", "sasl.oauthbearer.jwks.endpoint.url=https://a:Sesame@b"],
+)
+def test_the_journal_has_no_secrets_and_only_its_owner_reads_it(session, config):
+    assert session.kcli(f"configs alter --broker 1 --add-config {config}")[2] == 0
+    (path,) = session.home.glob("*/journal/configs/*.json")
+    assert "Sesame" not in path.read_text() + session.kcli("history")[0]
+    assert stat.S_IMODE(path.stat().st_mode) == 0o600
+
+
+def test_the_history_hides_a_secret_that_an_earlier_release_has_recorded(session):
+    values = {"former": {"my.token": None}, "new": {"my.token": "Sesame"}}
+    entry = {"cluster_id": "world", "when": "", "what": "alter", "types": ["brokers"], "names": ["1"], **values}
+    folder = session.home / "kcli-kafka/journal/configs"
+    folder.mkdir(parents=True)
+    (folder / "20260102-030405.json").write_text(json.dumps(entry))
+    assert "my.token not set -> (hidden)" in session.kcli("history")[0]
+    assert "Sesame" not in session.kcli("configs history --json")[0]
+
+
+def test_the_last_changes_and_undo_read_no_older_entries(session):
+    folder = session.home / "kcli-kafka/journal/configs"
+    folder.mkdir(parents=True)
+    (folder / "20260102-030405.json").write_text("This would be reported as corrupt.")
+    for line in (RESET, SET_RETENTION, "undo"):
+        session.kcli(line)
+    assert session.kcli("history --last 3")[1:] == ("", 0)
+    assert session.kcli("history")[2] == 1
+
+
+def test_a_terminal_gets_the_last_ten_changes_of_its_cluster(session):
+    for days in range(1, 13):
+        session.kcli(f"configs alter t --add-config retention.ms={days}d")
+    out, err, _ = run(["history"], session.world, session.home, columns=120)
+    assert (out.splitlines()[0], out.count("configs"), "--all" in err) == ("At localhost:9092:", 10, True)
+    assert run(["history", "--all"], session.world, session.home, columns=120)[0].count("configs") == 12
