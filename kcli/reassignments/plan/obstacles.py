@@ -124,6 +124,8 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
     fact = f"Broker {overload.broker} is left with {overload.ratio:.2f} times its fair share of {share} of {load}."
     if overload.is_caused_by_partition:
         return f"{fact} {topic}-{partition} is in the way: it alone has {amount}. {_remedy_for_heavy_partition(topic)}"
+    if overload.without_room:
+        return f"{fact} No log directory of {_brokers(overload.without_room)} has enough room within --max-disk."
     if advice:
         return f"{fact} {advice}"
     return fact if overload.load == LEADER_TRAFFIC else f"{fact} {NOT_WORTH_COPIES}"

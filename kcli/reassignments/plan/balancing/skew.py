@@ -15,11 +15,12 @@ from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
 class Overload(NamedTuple):
     """The broker that is furthest above the limit of a load, and its heaviest partition.
 
-    load    "disk" in bytes; "traffic" or "leader traffic" in bytes per second
-    share   the broker's fair share of that load
-    ratio   what it has, over its share
-    limit   the highest ratio of a balanced cluster
-    amount  what the partition weighs
+    load          "disk" in bytes; "traffic" or "leader traffic" in bytes per second
+    share         the broker's fair share of that load
+    ratio         what it has, over its share
+    limit         the highest ratio of a balanced cluster
+    amount        what the partition weighs
+    without_room  the brokers that lack more of their share than any of their directories has room for
     """
 
     load: str
@@ -29,6 +30,7 @@ class Overload(NamedTuple):
     limit: float
     partition: TopicPartition
     amount: int
+    without_room: tuple[int, ...] = ()
 
     @property
     def is_caused_by_partition(self) -> bool:
@@ -130,4 +132,12 @@ def _overload(
             limit=load.limit,
             partition=layout.keys[heaviest],
             amount=amounts[heaviest],
+            without_room=layout.ids(_without_room(assignment, amounts[heaviest]) if load is assignment.disk else ()),
         )
+
+
+def _without_room(replicas: Assignment, size: int) -> list[int]:
+    """The brokers below their shares that can take neither what they lack, nor a replica of this size."""
+    lacking = [(1 - ratio) * share for ratio, share in zip(replicas.disk.ratios(), replicas.disk.shares, strict=True)]
+    room = replicas.room.largest if replicas.room else []
+    return [broker for broker, largest in enumerate(room) if max(0, largest) < min(size, lacking[broker])]
