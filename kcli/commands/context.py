@@ -54,14 +54,18 @@ def list_() -> Report:
     return Report("".join(lines), {"contexts": data})
 
 
-@command.command("set", connects=False, check=lambda given: given.exclude(MARK_OPTIONS), examples=SET_EXAMPLES)
+def _check_set_options(given: options.Given) -> None:
+    given.exclude(MARK_OPTIONS)
+    given.exclude(("placement-rules", "no-placement-rules"))
+
+
+@command.command("set", connects=False, check=_check_set_options, examples=SET_EXAMPLES)
 @click.argument("name", shell_complete=contexts.complete_name)
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The brokers of the cluster.")
 @click.option("--command-config", metavar="FILE", help="Client properties file with the login of the cluster.")
 @click.option("--schema-registry", metavar="URL", help="The schema registry of the cluster; an empty text removes it.")
-@click.option(
-    "--placement-rules", metavar="FILE", help="The rules that 'kcli reassign' plans by; an empty string removes them."
-)
+@click.option("--placement-rules", metavar="FILE", help="The rules that every plan of 'kcli reassign' follows.")
+@click.option("--no-placement-rules", is_flag=True, help="Remove them from the context.")
 @click.option("--read-only", is_flag=True, help="Refuse every change of the cluster, also produces and commits.")
 @click.option("--protected", is_flag=True, help="Ask for the context's name before a change; a script needs --yes.")
 @click.option("--writable", is_flag=True, help="Lift --read-only or --protected.")
@@ -72,6 +76,7 @@ def set_(
     command_config: str | None,
     schema_registry: str | None,
     placement_rules: str | None,
+    no_placement_rules: bool,
     read_only: bool,
     protected: bool,
     writable: bool,
@@ -83,8 +88,8 @@ def set_(
     if not name.strip():
         raise Usage("A context needs a name.")
     given = _source_settings(bootstrap_server, command_config, schema_registry)
-    if placement_rules is not None:
-        given[contexts.PLACEMENT_RULES] = placement_rules and _checked_rules(placement_rules)
+    if placement_rules or no_placement_rules:
+        given[contexts.PLACEMENT_RULES] = _checked_rules(placement_rules) if placement_rules else ""
     if read_only or protected:
         given[contexts.PROTECTION] = marks.READ_ONLY if read_only else marks.PROTECTED
     if writable:

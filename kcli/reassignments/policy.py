@@ -26,9 +26,9 @@ class RulesFile(NamedTuple):
 
 
 def placement_rules(path: str | None, connection: Connection) -> RulesFile | None:
-    """The rules of --rules, or else those of the connection's context. An empty path stands for none."""
+    """The rules of --rules, or else those of the connection's context."""
     if path is not None:
-        return RulesFile(path, None, read_rules(path)) if path else None
+        return RulesFile(path, None, read_rules(path))
     context = _context_with_rules(connection)
     if context is None:
         return None

@@ -69,6 +69,14 @@ def carried_out(layout: ReplicaLayout, moves: Moves) -> ReplicaLayout:
     return after._replace(disks=disks)
 
 
+def with_noise(layout: ReplicaLayout, random: Random) -> ReplicaLayout:
+    """The layout as it is measured on another day: sizes differ by up to 2%, and rates by up to 10%."""
+    return layout._replace(
+        sizes={key: round(size * random.uniform(0.98, 1.02)) for key, size in layout.sizes.items()},
+        rates={key: round(rate * random.uniform(0.9, 1.1)) for key, rate in layout.rates.items()},
+    )
+
+
 class Balance(NamedTuple):
     """The first three are the highest broker over the mean, and the spreads are highest less lowest over the mean.
 

@@ -59,7 +59,7 @@ def lasting_demotions(
     entries: Iterable[RecordedReassignment], rollbacks: Iterable[RecordedReassignment], layout: ReplicaLayout
 ) -> dict[int, str]:
     """The demoted brokers, each with the id of the last of these entries that has demoted it."""
-    undone = {rollback.undoes for rollback in rollbacks if rollback.outcome == "done"}
+    undone = {rollback.undoes for rollback in rollbacks}
     return {
         broker: entry.id
         for entry in entries

@@ -77,7 +77,9 @@ def layout_after(layout: ReplicaLayout, order: DiskOrder) -> ReplicaLayout:
         return directory._replace(replicas=(*staying, *arrivals[place]), usable_bytes=free)
 
     return layout.after(moves)._replace(
-        disks={broker: Disk(size, max(0, free - broker_growth[broker])) for broker, (size, free) in layout.disks.items()},
+        disks={
+            broker: Disk(size, max(0, free - broker_growth[broker])) for broker, (size, free) in layout.disks.items()
+        },
         log_dirs={
             broker: directories and tuple(changed(broker, directory) for directory in directories)
             for broker, directories in layout.log_dirs.items()

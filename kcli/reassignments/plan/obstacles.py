@@ -46,7 +46,7 @@ def left_out_brokers(layout: ReplicaLayout) -> Iterator[str]:
 def demoted_brokers(demotions: Mapping[int, str | None]) -> Iterator[str]:
     """A sentence for each demoted broker, given the entry of the journal that has demoted it, if that is known."""
     for broker, entry in sorted(demotions.items()):
-        ending = f" until 'kcli reassign rollback {entry}'" if entry else ""
+        ending = f" until the rollback of {entry}" if entry else ""
         yield f"Broker {broker} is demoted, and gets no leaders{ending}."
 
 

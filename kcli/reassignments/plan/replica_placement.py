@@ -54,13 +54,13 @@ def drain(layout: ReplicaLayout, leaving: Collection[int], successor: int | None
     leaving = frozenset(leaving)
     remaining = frozenset(layout.brokers.keys() - leaving)
     replaced = {} if successor is None else _replace(layout, leaving, successor)
-    # A replica that the controller would reject or wait for has to be replaced, too.
-    placements = {
-        key: Placement(remaining, len(replicas))
-        for key, replicas in layout.after(replaced).partitions.items()
-        if not leaving.isdisjoint(replicas)
-        or (key in replaced and find_obstacle(controller_of(layout), layout.partitions[key], replicas))
-    }
+    placements = dict[TopicPartition, Placement]()
+    for key, replicas in layout.after(replaced).partitions.items():
+        if not leaving.isdisjoint(replicas):
+            placements[key] = Placement(remaining, len(replicas))
+        elif key in replaced and find_obstacle(controller_of(layout), layout.partitions[key], replicas):
+            # The replica that the controller would reject or wait for has to be replaced, too.
+            placements[key] = Placement(remaining - layout.cordoned, len(replicas))
     if replaced:
         order = order_moves(layout, replaced)
         order.check(layout.policy.max_disk)

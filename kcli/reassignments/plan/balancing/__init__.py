@@ -122,8 +122,10 @@ def _search(layout: ReplicaLayout, scope: _Scope, first_moves: Moves | None = No
             planned_layout = layout_after(layout, order)
         elif scope.reuses_space:
             scope = scope._replace(reuses_space=False)
+        elif blocked := scope.copyable & order.blocked.keys() & more_moves.keys():
+            scope = scope._replace(copyable=scope.copyable - blocked)
         else:
-            scope = scope._replace(copyable=scope.copyable - (order.blocked.keys() & more_moves or more_moves.keys()))
+            break
     return moves
 
 

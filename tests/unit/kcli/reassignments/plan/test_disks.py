@@ -7,6 +7,7 @@ import pytest
 
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.errors import Failure
+from kcli.reassignments.model import Policy
 from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
 
 GB = 10**9
@@ -60,3 +61,15 @@ def test_a_balance_fills_directories_alike_and_a_second_one_moves_nothing(seed: 
     level = sum(used_gb(disks)) * GB / sum(row.total_bytes for row in disks)
     assert max(1 - row.usable_bytes / row.total_bytes for row in balanced) <= 1.05 * level
     assert balance_directories({1: balanced}) == []
+
+
+def test_a_balance_moves_nothing_for_a_gain_within_the_noise() -> None:
+    disks = [directory("/a", 500, 100, 100, 3), directory("/b", 500, 100)]
+    assert balance_directories({1: disks}) == []
+
+
+def test_the_limits_are_those_of_the_policy() -> None:
+    disks = [directory("/a", 100, 10, 10, 10, 10), directory("/b", 100, 10, 10)]
+    assert len(balance_directories({1: disks})) == 1
+    for policy in (Policy(tolerance=0.5), Policy(max_disk=0.25), Policy(excluded=frozenset({1}))):
+        assert balance_directories({1: disks}, policy=policy) == []

@@ -1,10 +1,14 @@
 """What a preview says about the limits of its plan."""
 
+import pytest
+
 from kcli.client.model import Broker
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.plan.balancing import balance
 from kcli.reassignments.plan.comparison import compare
 from kcli.reassignments.plan.obstacles import held_by_successor, missed_goals
+
+GB = 10**9
 
 
 def test_a_drain_names_the_partitions_that_its_successor_cannot_take():
@@ -22,3 +26,31 @@ def test_a_hot_partition_is_named_if_its_leader_has_no_room_for_its_part_of_othe
         "The leaders of orders are left unevenly spread. hot-0 is in the way: it alone has 900.0 kB/s, and a broker's"
         " fair share of leader traffic is 900.0 kB/s. More partitions in hot, or keys that spread better, would help."
     ]
+
+
+def advice_for(topic, sizes):
+    """What the plan says about partitions of these sizes, which are dealt to three brokers."""
+    brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
+    partitions = {(topic, index): (index % 3,) for index in range(len(sizes))}
+    layout = ReplicaLayout(brokers, partitions, dict(zip(partitions, sizes, strict=True)))
+    return " ".join(missed_goals(compare(layout, balance(layout)).after, None))
+
+
+@pytest.mark.parametrize(
+    "topic",
+    ["__consumer_offsets", "_schemas", "shop-counts-changelog", "shop-KSTREAM-1-repartition", "connect-offsets"],
+)
+def test_an_internal_topic_is_not_advised_to_grow(topic):
+    advice = advice_for(topic, [9 * GB, GB, GB])
+    assert f"{topic}-0 is in the way" in advice
+    assert "More partitions" not in advice
+
+
+def test_a_partition_is_named_only_if_it_is_the_cause():
+    assert advice_for("orders", [9 * GB, GB, GB]).endswith(
+        "More partitions in orders, or keys that spread better, would help."
+    )
+    assert advice_for("orders", [GB] * 4) == (
+        "Broker 0 is left with 1.50 times its fair share of 1.3 GB of data. "
+        "No move that fits gains enough to be worth its bytes."
+    )

@@ -1,0 +1,106 @@
+"""Plans are worth their bytes: noise moves nothing, and small clusters copy little more than they must."""
+
+from itertools import product
+from random import Random
+
+import pytest
+
+from kcli.client.model import Broker
+from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.plan.balancing import balance, copied_bytes
+from tests.support.thorough import seeds
+from tests.support.uneven_clusters import (
+    balance_of,
+    carried_out,
+    copied_share,
+    stored_bytes,
+    uneven_cluster,
+    with_noise,
+)
+
+GB = 10**9
+
+
+def equal_partitions(brokers, partitions, size=10 * GB, rate=10**6):
+    replicas = {("t", index): row for index, row in enumerate(partitions)}
+    return ReplicaLayout(
+        {broker: Broker(broker, "host", 9092) for broker in range(brokers)},
+        replicas,
+        dict.fromkeys(replicas, size),
+        rates=dict.fromkeys(replicas, rate),
+    )
+
+
+def with_heavy_partition(layout, field):
+    amounts = getattr(layout, field)
+    return layout._replace(disks={}, **{field: amounts | {next(iter(amounts)): sum(amounts.values()) // 2}})
+
+
+OUT_OF_REACH = {
+    "16 replicas for 3 brokers": lambda seed: equal_partitions(3, [(0, 1), (1, 0)] * 4),
+    "few partitions": lambda seed: uneven_cluster(seed, 20, 6, empty_brokers=1),
+    "few for 12 brokers": lambda seed: uneven_cluster(seed, 210, 12, empty_brokers=3),
+    "a giant partition": lambda seed: with_heavy_partition(uneven_cluster(seed, 210), "sizes"),
+    "a hot partition": lambda seed: with_heavy_partition(uneven_cluster(seed, 210), "rates"),
+}
+
+
+@pytest.mark.parametrize("seed", seeds(1, thorough=5))
+@pytest.mark.parametrize("kind", OUT_OF_REACH)
+@pytest.mark.slow
+def test_noise_copies_nothing_where_the_goals_are_out_of_reach(kind, seed):
+    before = OUT_OF_REACH[kind](seed)
+    after = carried_out(before, balance(before))
+    noisy = with_noise(after, Random(seed))
+    assert copied_share(noisy, balance(noisy)) <= 0.01
+
+
+def test_one_more_broker_is_filled_although_no_other_is_above_the_tolerance():
+    before = equal_partitions(26, [(index % 25,) for index in range(625)])
+    assert stored_bytes(before.after(balance(before)))[25] >= 230 * GB
+
+
+def test_the_counts_of_nearly_empty_partitions_become_even():
+    before = equal_partitions(4, [(0,), (1,), (2,)] * 2, size=500, rate=0)
+    assert (3,) in balance(before).values()
+
+
+def test_a_wider_tolerance_copies_less():
+    before = uneven_cluster(1, empty_brokers=3)
+    relaxed = before.with_policy(tolerance=0.2)
+    moves = balance(relaxed)
+    assert 1.05 < balance_of(before.after(moves)).disk <= 1.2
+    assert copied_bytes(before, moves) < copied_bytes(before, balance(before))
+    assert balance(carried_out(relaxed, moves)) == {}
+
+
+def fewest_bytes_for(layout, result):
+    """The bytes of the cheapest plan with peaks and counts like those of `result`, by trying all."""
+
+    def measures(brokers):
+        sizes, rates, counts = ([0] * len(layout.brokers) for _ in range(3))
+        for key, broker in zip(layout.partitions, brokers, strict=True):
+            sizes[broker] += layout.sizes[key]
+            rates[broker] += layout.rates[key]
+            counts[broker] += 1
+        return max(sizes), max(rates), max(counts), -min(counts)
+
+    bounds = measures([row[0] for row in result.partitions.values()])
+    return min(
+        copied_bytes(layout, {key: (broker,) for key, broker in zip(layout.partitions, brokers, strict=True)})
+        for brokers in product(layout.brokers, repeat=len(layout.partitions))
+        if all(value <= bound for value, bound in zip(measures(brokers), bounds, strict=True))
+    )
+
+
+@pytest.mark.parametrize("seed", seeds(6, thorough=30))
+@pytest.mark.slow
+def test_a_small_cluster_copies_little_more_than_the_optimum(seed):
+    random = Random(seed)
+    layout = equal_partitions(3, [(random.choice((0, 0, 1, 1, 2)),) for _ in range(9)])
+    layout = layout._replace(
+        sizes={key: random.randint(10, 99) * GB for key in layout.partitions},
+        rates={key: random.randint(10, 99) * 10**5 for key in layout.partitions},
+    )
+    moves = balance(layout)
+    assert copied_bytes(layout, moves) <= 1.2 * fewest_bytes_for(layout, layout.after(moves))
