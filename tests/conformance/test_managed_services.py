@@ -121,6 +121,11 @@ def test_a_manifest_has_no_replicas_that_are_not_reported(services: Services) ->
     services.output("event-hubs", "manifest diff kafka.yaml")
 
 
+def test_a_plan_without_sizes_shows_none(services: Services) -> None:
+    preview = services.data("confluent-cloud", "reassign set-rf --topic orders 2")["preview"]
+    assert (preview["partitions"], preview["brokers"][0]["before"]["bytes"]) == (3, None)
+
+
 def test_a_bucket_is_not_a_disk(services: Services) -> None:
     def sizes(service: str) -> list[int]:
         return [

@@ -56,6 +56,17 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         ],
         "docs/guides/doctor.md": [r"^\w+ +(brokers|listeners): Broker 2 ", r"^The exit code is 2\.$"],
         "docs/guides/monitor.md": [r"^brokers +3 up, controller: \d$"],
+        "docs/guides/reassign-partitions.md": [
+            r"^Proposed partition reassignment configuration$",
+            r"^Successfully started partition reassignments for bookings-0,bookings-1$",
+            r"^Reassignment of partition bookings-1 is completed\.$",
+            r"Partition: 1\tLeader: 1\tReplicas: 1,0,2\t",
+        ],
+        "docs/guides/leader-election.md": [
+            r"^tickets-2: leader 0 -> 1$",
+            r"^Valid replica already elected for partitions tickets-0$",
+            r"^Successfully completed leader election \(PREFERRED\) for partitions .*tickets-2",
+        ],
         "docs/guides/add-or-retire-a-broker.md": [
             r"^Balance: \d+ partitions to change",
             r"^Yes, broker 3 can be stopped",

@@ -25,6 +25,10 @@ REQUEST_TESTS = "tests/unit/kcli/client/transport/test_request_kinds.py"
 PRUNE_TESTS = "tests/unit/kcli/commands/manifest/test_pruning.py"
 CHANGE_TESTS = "tests/unit/kcli/changes/test_execution.py"
 LOSS_TESTS = "tests/unit/kcli/changes/test_losses.py"
+OUTAGE_TESTS = "tests/unit/kcli/brokers/plan/test_outages.py"
+DEMOTION_TESTS = "tests/unit/kcli/reassignments/plan/test_demotion.py"
+HARD_RULE_TESTS = "tests/unit/kcli/reassignments/plan/test_hard_rules.py"
+ECONOMY_TESTS = "tests/unit/kcli/reassignments/plan/test_economy.py"
 
 PINNED_CLUSTER = (
     GuardBug(
@@ -376,7 +380,141 @@ KEEPING_DATA = (
 )
 
 # Plans of reassignments, can-stop.
-PLANNING: tuple[GuardBug, ...] = ()
+PLANNING = (
+    GuardBug(
+        name="half-a-quorum-is-a-majority",
+        file="kcli/brokers/plan/outages.py",
+        old="len(self.voters) // 2 + 1",
+        new="(len(self.voters) + 1) // 2",
+        harm="can-stop says yes when two of four controllers stop",
+        tests=(OUTAGE_TESTS,),
+    ),
+    GuardBug(
+        name="one-fetch-shows-a-live-voter",
+        file="kcli/brokers/plan/outages.py",
+        old="FETCHES_OF_A_LIVE_VOTER = 2",
+        new="FETCHES_OF_A_LIVE_VOTER = 1",
+        harm="can-stop counts a controller that has just died",
+        tests=(OUTAGE_TESTS,),
+    ),
+    GuardBug(
+        name="can-stop-ignores-silent-voters",
+        file="kcli/doctor/stopping.py",
+        old=" | dead_voters,",
+        new=",",
+        harm="can-stop counts a controller that has just died",
+        tests=("tests/golden/test_commands.py::test_a_command_prints_what_is_written[brokers/can_stop_controllers]",),
+    ),
+    GuardBug(
+        name="demote-ignores-the-isr",
+        file="kcli/reassignments/plan/demotion.py",
+        old="broker in layout.isr.get(key, replicas) and ",
+        new="",
+        harm="a replica that is out of sync becomes the preferred leader",
+        tests=(DEMOTION_TESTS,),
+    ),
+    GuardBug(
+        name="demote-reorders-moving-partitions",
+        file="kcli/reassignments/plan/demotion.py",
+        old="if key in layout.moving:",
+        new="if False:",
+        harm="demote replaces somebody else's reassignment",
+        tests=(DEMOTION_TESTS,),
+    ),
+    GuardBug(
+        name="demote-forgets-earlier-demotions",
+        file="kcli/reassignments/plan/demotion.py",
+        old="if broker not in layout.policy.demoted] or",
+        new="if True] or",
+        harm="a demoted broker leads again",
+        tests=(DEMOTION_TESTS,),
+    ),
+    GuardBug(
+        name="a-repair-ignores-max-bytes",
+        file="kcli/reassignments/plan/balancing/replicas.py",
+        old=" and self.sizes[partition] <= self.spare_bytes:",
+        new=":",
+        harm="the plan copies more than allowed",
+        tests=(f"{HARD_RULE_TESTS}::test_a_repair_of_racks_keeps_the_limit_of_bytes",),
+    ),
+    GuardBug(
+        name="a-closed-broker-takes-over",
+        file="kcli/reassignments/plan/balancing/leaders.py",
+        old="if other in open_brokers and ",
+        new="if ",
+        harm="a dead or cordoned broker becomes the second replica",
+        tests=(f"{HARD_RULE_TESTS}::test_a_broker_that_is_left_out_does_not_become_the_second_replica",),
+    ),
+    GuardBug(
+        name="a-move-counts-only-racks",
+        file="kcli/reassignments/plan/balancing/replicas.py",
+        old="others.count(rack) > others.count(rack_bits[source])",
+        new="False",
+        harm="three of four replicas are in one of two racks",
+        tests=(
+            f"{HARD_RULE_TESTS}::test_four_replicas_in_two_racks_are_two_and_two",
+            f"{HARD_RULE_TESTS}::test_a_balance_leaves_racks_of_any_sizes_as_even_as_they_can_be",
+        ),
+    ),
+    GuardBug(
+        name="a-plan-ignores-placement-rules",
+        file="kcli/reassignments/plan/balancing/replicas.py",
+        old="sorted(broker for broker in allowed & self.open if",
+        new="sorted(broker for broker in self.open if",
+        harm="a topic leaves the brokers of its rule",
+        tests=(f"{HARD_RULE_TESTS}::test_a_rule_comes_before_even_racks",),
+    ),
+    GuardBug(
+        name="a-balance-ends-a-demotion",
+        file="kcli/reassignments/plan/balancing/numbered.py",
+        old="        if self.demoted:",
+        new="        if False:",
+        harm="a demoted broker leads again",
+        tests=(f"{HARD_RULE_TESTS}::test_no_plan_lets_a_demoted_broker_lead",),
+    ),
+    GuardBug(
+        name="directories-are-added-up",
+        file="kcli/reassignments/plan/balancing/room.py",
+        old="max(room.values(), default=0)",
+        new="sum(room.values())",
+        harm="a partition is planned for a broker whose disks are each too small",
+        tests=(f"{HARD_RULE_TESTS}::test_a_partition_goes_to_no_broker_whose_directories_are_each_too_small_for_it",),
+    ),
+    GuardBug(
+        name="a-balance-needs-no-safe-order",
+        file="kcli/reassignments/plan/balancing/__init__.py",
+        old="if not order.blocked:",
+        new="if True:",
+        harm="balance makes a plan that is rejected",
+        tests=(f"{HARD_RULE_TESTS}::test_a_balance_of_nearly_full_directories_keeps_the_limit_on_its_way",),
+    ),
+    GuardBug(
+        name="a-balance-moves-partitions-with-dead-replicas",
+        file="kcli/reassignments/plan/balancing/__init__.py",
+        old=" if alive.issuperset(layout.partitions[key]))",
+        new=")",
+        harm="the moves never end",
+        tests=(f"{HARD_RULE_TESTS}::test_the_controller_ends_every_move_of_a_plan_beside_a_dead_or_cordoned_broker",),
+    ),
+    GuardBug(
+        name="a-plan-may-keep-a-cordoned-broker",
+        file="kcli/reassignments/plan/controller_rules.py",
+        old="if broker in controller.cordoned and",
+        new="if broker in controller.cordoned and broker not in replicas and",
+        harm="the controller rejects half of a drain",
+        tests=(
+            f"{HARD_RULE_TESTS}::test_a_cordoned_replica_is_replaced_only_if_its_partition_changes_and_the_release_demands_it",
+        ),
+    ),
+    GuardBug(
+        name="every-gain-is-worth-copies",
+        file="kcli/reassignments/plan/balancing/__init__.py",
+        old="    if _is_worth(layout, moves, copied=copied_bytes(layout, moves)):",
+        new="    if True:",
+        harm="every run copies data again",
+        tests=(f"{ECONOMY_TESTS}::test_noise_copies_nothing_where_the_goals_are_out_of_reach",),
+    ),
+)
 
 # Running reassignments, and their throttles.
 DISK_TESTS = "tests/moves/test_disks.py"

@@ -1,4 +1,4 @@
-"""The planner of `kcli reassign balance`, `drain`, `set-rf` and `place`.
+"""The planner of `kcli reassign balance`, `drain`, `set-rf` and `place`. docs/internals/planner.md has its method.
 
 Hard rules come first: racks, cordons, the room on disks, and placement rules. Then the planner evens out, in this order
 of importance: disks by their capacity, incoming traffic, the traffic of leaders, each topic's replicas and leaders, and

@@ -120,7 +120,7 @@ class Assignment:
             for counts, fair_range in zip(topic_counts, ranges, strict=True)
         ]
         self.count = Counts(
-            [sum(counts[broker] for counts in topic_counts) for broker in range(len(equal))],
+            [sum(column) for column in zip([0] * len(equal), *topic_counts, strict=True)],
             range_around(self.count_shares, tolerance=_COUNT_TOLERANCE * self.limits.count_spread),
             _COUNT_PRICE * one_replica,
         )

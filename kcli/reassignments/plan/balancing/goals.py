@@ -156,9 +156,13 @@ class Counts:
         self.best_adding = min(self.adding)
 
     def change(self, broker: int, step: int) -> None:
+        was_best = self.adding[broker] == self.best_adding
         self.counts[broker] += step
         self._update(broker)
-        self.best_adding = min(self.adding)
+        if self.adding[broker] <= self.best_adding:
+            self.best_adding = self.adding[broker]
+        elif was_best:
+            self.best_adding = min(self.adding)
 
     def _update(self, broker: int) -> None:
         """From a distance d to d + 1 the square grows by 2d + 1; from d to d - 1 it changes by 1 - 2d."""

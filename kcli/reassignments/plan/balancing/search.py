@@ -165,11 +165,14 @@ class Search:
         """
         assignment = self.assignment
         removal_gain_of, least_cost, move_costs = assignment.removal_gain, assignment.least_cost, assignment.move_costs
-        queue = [
-            (-gain / move_costs[partition], partition, source)
-            for partition, source in self._movable(self._partitions)
-            if (gain := removal_gain_of(partition, source) - least_cost(partition)) > MIN_GAIN
-        ]
+        queue = []
+        priced_partition = None
+        for partition, source in self._movable(self._partitions):
+            if partition != priced_partition:
+                priced_partition = partition
+                cost = least_cost(partition)
+            if (gain := removal_gain_of(partition, source) - cost) > MIN_GAIN:
+                queue.append((-gain / move_costs[partition], partition, source))
         heapq.heapify(queue)
         while queue:
             _, partition, source = heapq.heappop(queue)

@@ -108,6 +108,12 @@ def test_no_plan_takes_a_topic_to_a_broker_that_its_rule_does_not_allow(plan):
     assert {broker for replicas in PLANS[plan](layout).values() for broker in replicas} - {0, 1, 2} == {3}
 
 
+def test_a_rule_comes_before_even_racks():
+    layout = with_rules(cluster("aabb", [(0,)]), [PlacementRule("t", racks=("a",))])
+    after = layout.after(set_replication_factor(layout, "t", 2))
+    assert (after.partitions[T0], balance(after)) == ((0, 1), {})
+
+
 @pytest.mark.parametrize("plan", PLANS)
 def test_no_plan_lets_a_demoted_broker_lead(plan):
     layout = cluster("......", in_turn(12, 2, 3)).with_policy(demoted=frozenset({4, 5}))
