@@ -509,7 +509,7 @@ PLANNING = (
     GuardBug(
         name="every-gain-is-worth-copies",
         file="kcli/reassignments/plan/balancing/__init__.py",
-        old="    if _is_worth(layout, moves, copied=copied_bytes(layout, moves)):",
+        old="    if copied_bytes(layout, moves) < worth:",
         new="    if True:",
         harm="every run copies data again",
         tests=(f"{ECONOMY_TESTS}::test_noise_copies_nothing_where_the_goals_are_out_of_reach",),

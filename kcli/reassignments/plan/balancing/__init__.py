@@ -26,7 +26,7 @@ from kcli.reassignments.plan.balancing.leaders import (
     leaders_to_pin,
     spread_takeovers,
 )
-from kcli.reassignments.plan.balancing.noise import is_clear_gain, standing
+from kcli.reassignments.plan.balancing.noise import Standing, standing, worth_in_bytes
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
 from kcli.reassignments.plan.balancing.search import Search, is_improvement
@@ -37,14 +37,17 @@ from kcli.reassignments.plan.directories import layout_after, order_moves
 _MAX_SPREADS_FOR_LEADERS = 4
 # How often a plan is made cheaper, if each time a search from its result finds a clearly better one.
 _MAX_ECONOMY_ROUNDS = 3
+# A plan that has to repair hard rules may copy as much again for the balance, however small that gain is.
+_WORTH_OF_REPAIRS = 2
 
 
 class _Scope(NamedTuple):
     """What a balance may change.
 
-    reorderable   the partitions that may get another order of their replicas
-    copyable      those that may also get other replicas
-    reuses_space  see `Room`
+    reorderable          the partitions that may get another order of their replicas
+    copyable             those that may also get other replicas
+    reuses_space         see `Room`
+    copies_only_repairs  whether partitions with a size or a rate move only for a hard rule
     """
 
     reorderable: frozenset[TopicPartition]
@@ -52,6 +55,22 @@ class _Scope(NamedTuple):
     max_bytes: float
     report: Callable[[str], None]
     reuses_space: bool = True
+    copies_only_repairs: bool = False
+
+
+class _Pass(NamedTuple):
+    """The moves of one search, where it started after repairing the hard rules, and the bytes of these repairs."""
+
+    moves: Moves
+    start: Standing
+    repaired_bytes: int
+
+
+class _Plan(NamedTuple):
+    """Moves, and how many bytes their result is worth copying."""
+
+    moves: Moves
+    worth: float
 
 
 def balance(
@@ -74,18 +93,24 @@ def balance(
     if not layout.open_brokers:
         return {}
     reorderable = reorderable_partitions(layout, topics)
-    copyable = frozenset() if leaders_only else copyable_partitions(layout, reorderable)
+    copyable = copyable_partitions(layout, reorderable)
+    if leaders_only or not copyable:
+        return _new_leaders(layout, reorderable, report)
     if max_bytes is not None:
         copyable = copyable.intersection(layout.sizes)
     scope = _Scope(reorderable, copyable, math.inf if max_bytes is None else max_bytes, report)
-    moves = _search(layout, scope)
-    if not copied_bytes(layout, moves):
+    moves, worth = _search(layout, scope)
+    if not any(_has_weight(layout, key) and {*moves[key]} != {*layout.partitions[key]} for key in moves):
         return moves
-    if len(layout.partitions) <= MAX_PARTITIONS and _is_worth(layout, moves, copied=0):
+    if worth and len(layout.partitions) <= MAX_PARTITIONS:
         moves = _economical_plan(layout, moves, scope)
-    if _is_worth(layout, moves, copied=copied_bytes(layout, moves)):
+    if copied_bytes(layout, moves) < worth:
         return moves
-    return _search(layout, scope._replace(copyable=copyable.intersection(layout.sizes), max_bytes=0))
+    return _search(layout, scope._replace(copies_only_repairs=True)).moves
+
+
+def _has_weight(layout: ReplicaLayout, key: TopicPartition) -> bool:
+    return bool(layout.sizes.get(key) or layout.rates.get(key))
 
 
 def reorderable_partitions(layout: ReplicaLayout, topics: Collection[str] | None = None) -> frozenset[TopicPartition]:
@@ -110,23 +135,30 @@ def copied_bytes(layout: ReplicaLayout, moves: Moves) -> int:
     return sum(layout.sizes.get(key, 0) * len({*after} - {*layout.partitions[key]}) for key, after in moves.items())
 
 
-def _search(layout: ReplicaLayout, scope: _Scope, first_moves: Moves | None = None) -> Moves:
-    """A search can end short of its goals where a new one gets further. So the plan grows until a new one is empty."""
+def _search(layout: ReplicaLayout, scope: _Scope, first_moves: Moves | None = None) -> _Plan:
+    """A search can end short of its goals where a new one gets further. So the plan grows until a new one is empty.
+
+    first_moves  the plan so far. Its worth is not counted
+    """
     moves = first_moves or Moves()
     planned_layout = layout_after(layout, order_moves(layout, moves)) if moves else layout
-    while more_moves := _search_once(planned_layout, _remaining_scope(layout, moves, scope)):
-        all_moves = _changes(layout, moves | more_moves)
+    first_pass = last_pass = _search_once(planned_layout, _remaining_scope(layout, moves, scope))
+    while last_pass.moves:
+        all_moves = _changes(layout, moves | last_pass.moves)
         order = order_moves(layout, all_moves)
         if not order.blocked:
             moves = all_moves
             planned_layout = layout_after(layout, order)
         elif scope.reuses_space:
             scope = scope._replace(reuses_space=False)
-        elif blocked := scope.copyable & order.blocked.keys() & more_moves.keys():
+        elif blocked := scope.copyable & order.blocked.keys() & last_pass.moves.keys():
             scope = scope._replace(copyable=scope.copyable - blocked)
         else:
             break
-    return moves
+        last_pass = _search_once(planned_layout, _remaining_scope(layout, moves, scope))
+    return _Plan(
+        moves, worth_in_bytes(first_pass.start, last_pass.start) + _WORTH_OF_REPAIRS * first_pass.repaired_bytes
+    )
 
 
 def _changes(layout: ReplicaLayout, targets: Mapping[TopicPartition, Replicas]) -> Moves:
@@ -142,18 +174,19 @@ def _remaining_scope(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> _Sco
     return scope._replace(copyable=scope.copyable - copied)
 
 
-def _search_once(layout: ReplicaLayout, scope: _Scope) -> Moves:
+def _search_once(layout: ReplicaLayout, scope: _Scope) -> _Pass:
     numbered = NumberedLayout(layout, layout.open_brokers)
     reorderable = numbered.partitions(scope.reorderable)
     copyable = numbered.partitions(scope.copyable)
-
-    def balance_leaders(replicas: Sequence[Sequence[int]]) -> Assignment:
-        return _balanced_leaders(numbered, replicas, reorderable, scope.report)
-
-    if not copyable:
-        return _moves(numbered, numbered.replicas, balance_leaders(numbered.replicas), [], reorderable)
     replicas = ReplicaAssignment(numbered, max_bytes=scope.max_bytes, reuses_space=scope.reuses_space)
     replicas.repair(copyable)
+    start = standing(replicas)
+    repaired_bytes = sum(numbered.sizes[move.partition] for move in replicas.log)
+    if scope.copies_only_repairs:
+        copyable = [partition for partition in copyable if not _has_weight(layout, numbered.keys[partition])]
+
+    def balance_leaders(assigned: Sequence[Sequence[int]]) -> Assignment:
+        return _balanced_leaders(numbered, assigned, reorderable, scope.report)
 
     def report_replicas() -> None:
         scope.report(f"{len(replicas.log):,} moves of replicas tried")
@@ -165,7 +198,22 @@ def _search_once(layout: ReplicaLayout, scope: _Scope) -> Moves:
     search = Search(replicas, copyable, report_replicas, pinned=pinned)
     search.balance()
     leaders = _make_room_for_leaders(search, balance_leaders)
-    return _moves(numbered, replicas.assigned, leaders, [move.partition for move in replicas.log], reorderable)
+    moves = _moves(numbered, replicas.assigned, leaders, [move.partition for move in replicas.log], reorderable)
+    return _Pass(moves, start, repaired_bytes)
+
+
+def _new_leaders(
+    layout: ReplicaLayout, reorderable: Collection[TopicPartition], report: Callable[[str], None]
+) -> Moves:
+    """The changes of leaders alone, until a new search finds no more."""
+    moves = Moves()
+    while True:
+        numbered = NumberedLayout(layout.after(moves), layout.open_brokers)
+        movable = numbered.partitions(reorderable)
+        leaders = _balanced_leaders(numbered, numbered.replicas, movable, report)
+        if not (more_moves := _moves(numbered, numbered.replicas, leaders, [], movable)):
+            return _changes(layout, moves)
+        moves |= more_moves
 
 
 def _balanced_leaders(
@@ -202,9 +250,8 @@ def _economical_plan(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Move
         cheaper_moves = _with_fewer_copies(layout, moves, scope)
         if cheaper_moves == moves:
             break
-        moves = _search(layout, scope, cheaper_moves)
-        result = layout.after(cheaper_moves)
-        if not _is_worth(result, _changes(result, layout.after(moves).partitions), copied=0):
+        moves, further_worth = _search(layout, scope, cheaper_moves)
+        if not further_worth:
             return cheaper_moves
     return moves
 
@@ -222,26 +269,11 @@ def _with_fewer_copies(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Mo
     assigned = [_in_former_order(*brokers) for brokers in zip(numbered.replicas, cheaper, strict=True)]
     leaders = leader_assignment(numbered, assigned, numbered.partitions(scope.reorderable))
     cheaper_moves = _moves(numbered, assigned, leaders, [], [])
-    new_leaders = _search(layout.after(cheaper_moves), scope._replace(copyable=frozenset()))
+    new_leaders = _new_leaders(layout.after(cheaper_moves), scope.reorderable, scope.report)
     cheaper_moves = _changes(layout, cheaper_moves | new_leaders)
     if copied_bytes(layout, cheaper_moves) >= copied_bytes(layout, moves) or order_moves(layout, cheaper_moves).blocked:
         return moves
     return cheaper_moves
-
-
-def _is_worth(layout: ReplicaLayout, moves: Moves, *, copied: int) -> bool:
-    """Whether moves are worth copying so many bytes. Those that repair a hard rule always are."""
-    numbered = NumberedLayout(layout, layout.open_brokers)
-    replicas = ReplicaAssignment(numbered)
-    changed = numbered.partitions(moves)
-
-    def faults() -> int:
-        return sum(len(replicas.faulty_replicas(partition)) for partition in changed)
-
-    before = standing(replicas)
-    faults_before = faults()
-    replicas.move_to(moves)
-    return is_clear_gain(before, replicas, copied) or faults() < faults_before
 
 
 def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:

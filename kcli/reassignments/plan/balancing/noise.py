@@ -31,11 +31,19 @@ class _BrokerLoad(NamedTuple):
 
 
 class Standing(NamedTuple):
-    """How good an assignment is. The loads are ranked, because it is no gain if brokers only trade places."""
+    """How good an assignment is. The loads are ranked, because it is no gain if brokers only trade places.
+
+    mean_count  the replicas of an average broker
+    mean_bytes  its data
+    """
 
     disks: Sequence[_BrokerLoad]
     traffic: Sequence[_BrokerLoad]
     measures: Measures
+    limits: Measures
+    topic_count: int
+    mean_count: float
+    mean_bytes: float
 
 
 def standing(assignment: Assignment) -> Standing:
@@ -43,29 +51,31 @@ def standing(assignment: Assignment) -> Standing:
         disks=_ranked(assignment, assignment.disk, assignment.sizes, SIZE_NOISE),
         traffic=_ranked(assignment, assignment.traffic, assignment.rates, RATE_NOISE),
         measures=assignment.measures(),
+        limits=assignment.limits,
+        topic_count=len(assignment.topic_counts),
+        mean_count=max(1, sum(assignment.count_shares)) / len(assignment.open),
+        mean_bytes=max(1, sum(assignment.disk.scales)) / len(assignment.open),
     )
 
 
-def is_clear_gain(before: Standing, assignment: Assignment, copied_bytes: int) -> bool:
-    """Whether an assignment has become so much better than `before` that this is worth copying these bytes."""
-    after = standing(assignment)
-    limits = assignment.limits
+def worth_in_bytes(before: Standing, after: Standing) -> float:
+    """How many bytes it is worth copying to get from one to the other; 0 if the gain may be noise."""
+    limits = after.limits
     aims = limits.aims()
     is_tight = _may_exceed(after.disks, limits.disk) or _may_exceed(after.traffic, limits.traffic)
     count_noise = _COUNT_NOISE if is_tight else 0
     old, new = before.measures, after.measures
-    mean_count = max(1, sum(assignment.count_shares)) / len(assignment.open)
-    topic_count = len(assignment.topic_counts)
     gains = Measures(
         disk=_load_gain(before.disks, after.disks, limits.disk, aims.disk),
         traffic=_load_gain(before.traffic, after.traffic, limits.traffic, aims.traffic),
-        count_spread=_count_gain(old.count_spread, new.count_spread, limits.count_spread, count_noise / mean_count),
+        count_spread=_count_gain(
+            old.count_spread, new.count_spread, limits.count_spread, count_noise / after.mean_count
+        ),
         worst_topic=_count_gain(old.worst_topic, new.worst_topic, limits.worst_topic, count_noise),
-        mean_topic=_count_gain(old.mean_topic, new.mean_topic, limits.mean_topic, count_noise / topic_count),
+        mean_topic=_count_gain(old.mean_topic, new.mean_topic, limits.mean_topic, count_noise / after.topic_count),
     )
-    average_broker = sum(assignment.disk.scales) / len(assignment.open)
-    cost = _PRICE_OF_COPIES * copied_bytes / max(1, average_broker)
-    return sum(weight * gain for weight, gain in zip(VIOLATION_WEIGHTS, gains, strict=True)) > cost
+    total_gain = sum(weight * gain for weight, gain in zip(VIOLATION_WEIGHTS, gains, strict=True))
+    return max(0, total_gain) / _PRICE_OF_COPIES * after.mean_bytes
 
 
 def _ranked(assignment: Assignment, load: Load, amounts: Sequence[int], noise: float) -> list[_BrokerLoad]:

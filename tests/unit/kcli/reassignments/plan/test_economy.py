@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from kcli.client.model import Broker
-from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.model import ReplicaLayout, TopicRule
 from kcli.reassignments.plan.balancing import balance, copied_bytes
 from tests.support.thorough import seeds
 from tests.support.uneven_clusters import (
@@ -104,3 +104,13 @@ def test_a_small_cluster_copies_little_more_than_the_optimum(seed):
     )
     moves = balance(layout)
     assert copied_bytes(layout, moves) <= 1.2 * fewest_bytes_for(layout, layout.after(moves))
+
+
+def test_a_small_repair_is_no_reason_to_copy_for_noise():
+    layout = equal_partitions(3, [(0, 1), (1, 0)] * 4)
+    settled = layout.after(balance(layout))
+    for seed in range(3):
+        noisy = with_noise(settled, Random(seed)).after({("new", 0): (0,)})
+        noisy = noisy._replace(sizes=noisy.sizes | {("new", 0): 1000})
+        noisy = noisy.with_policy(rules={"new": TopicRule(frozenset({1}))})
+        assert copied_bytes(noisy, balance(noisy)) == 1000
