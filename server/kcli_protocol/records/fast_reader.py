@@ -46,9 +46,14 @@ def records(data: bytes, head: Header) -> Iterator[FastRecord]:
 
 def record_lists(data: bytes, head: Header) -> Iterable[Sequence[FastRecord]]:
     """The same in lists of up to LIST_SIZE records or LIST_BYTES, which is faster for millions of records."""
+    return _parts(uncompressed_batch(data, head), head)
+
+
+def uncompressed_batch(data: Buffer, head: Header) -> bytes:
+    """A batch for the reader, from the uncompressed bytes after its header. Its length and CRC are not updated."""
     if head.attributes & CODEC_MASK:
         head = head._replace(attributes=head.attributes & ~CODEC_MASK)
-    return _parts(_pack(*head) + data, head)
+    return _pack(*head) + data
 
 
 def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastRecord]]:

@@ -35,14 +35,14 @@ def place(
     """Do what `log.appending.Place` says, up to the first batch that is invalid or special.
 
     Special are: a new producer, repeated or missing sequence numbers, transactions, the end of a segment, batches
-    that the topic's settings would change, and compressed ones if the topic limits the size of their records.
+    that the topic's settings would change or that need a worker process, and compressed ones if the topic limits the
+    size of their records.
     """
     bases: list[int] = []
     fields, crc32c, takes, largest = batch.sent_fields, batch.crc32c, segment.note_if_fits, admission.plain_bytes
     newest, oldest = timestamp_ms + admission.after_max_ms, timestamp_ms - admission.before_max_ms
     producer, known_id = None, NO_PRODUCER_ID
-    attention, last_codec = admission.inspection_budget, admission.last_plain_codec
-    looks = attention.allows_inspection(timestamp_ms)
+    last_codec = admission.last_plain_codec
     for _, begin, end in run:
         size = end - begin
         if not HEADER_SIZE <= size <= largest:
@@ -71,11 +71,10 @@ def place(
             break
         if (
             crc32c(data[begin + CRC_FROM : end]) != crc
-            or (looks and not admission.is_readable(data[begin:end], timestamp_ms))
+            or not admission.has_valid_records(data[begin:end])
             or not takes(size, base + delta, latest, room)
         ):
             break
-        looks = looks and attention.allows_inspection(timestamp_ms)
         _stamp(data, begin, base, length, leader_epoch)
         pending.append(data[begin:end])
         if producer is not None:

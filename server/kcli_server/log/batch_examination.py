@@ -47,7 +47,7 @@ class ExamineBatch:
         head, (keyed, max_record_bytes, codec, level) = batch.header(self.data), self.demands
         try:
             plain = compression.decompress(head.codec, memoryview(self.data)[HEADER_SIZE:])
-            record_validation.check_records(plain, head, head.count, keyed=keyed)
+            record_validation.check_records(plain, head, keyed=keyed)
         except Rejected as e:
             raise as_invalid(e) from e
         if max_record_bytes is not None:

@@ -1,6 +1,6 @@
 """Validation of the batches that clients and coordinators append, and their conversion to the topic's settings.
 
-A batch whose inspection would take more than a few milliseconds is not inspected here: NeedsExamination says what a
+Every record of a client is inspected. If a batch would take more than a few milliseconds, NeedsExamination says what a
 worker process has to do first.
 Source: KIP-110 and KIP-390 (compression).
 """
@@ -18,11 +18,10 @@ from kcli_server.log.batch_examination import (
     NeedsExamination,
     as_invalid,
 )
-from kcli_server.log.inspection_budget import InspectionBudget
 from kcli_server.log.producer_state_manager import AppendOrigin
 from kcli_server.model.log_settings import ARRAY_MAX, LogSettings
 
-MAX_RECORDS = 4_000  # of one batch that are inspected on the event loop
+MAX_RECORDS = 10_000  # of a batch that is inspected on the event loop; librdkafka's default batch.num.messages
 MAX_BYTES = 4 << 20  # the same, in decompressed bytes
 MAX_RECODED_BYTES = 128 << 10  # larger batches are recompressed in a worker process
 
@@ -43,12 +42,11 @@ class BatchValidator:
             "zstd": settings.compression_zstd_level,
         }.get(compression)
         changes = self.append_time or self._compacted or self._codec is not None
-        # The largest batch that is appended unchanged, without reading its records; 0: there is none.
+        # The largest batch that is appended unchanged; 0: there is none.
         self.plain_bytes = 0 if changes else min(settings.max_message_bytes, settings.segment_bytes)
         limit = settings.max_decompressed_message_bytes
         self._max_record_bytes = limit if limit < ARRAY_MAX else None
         self.last_plain_codec = ZSTD if self._max_record_bytes is None else NONE  # the same for codecs, by number
-        self.inspection_budget = InspectionBudget()
         self.before_max_ms = settings.message_timestamp_before_max_ms
         self.after_max_ms = settings.message_timestamp_after_max_ms
 
@@ -65,7 +63,7 @@ class BatchValidator:
             times = None if self.append_time else (timestamp_ms - self.before_max_ms, timestamp_ms + self.after_max_ms)
             head = batch_validation.check_batch(data, settings.max_message_bytes, zstd=zstd, times=times)
             if examined is None or examined.demands != self._requirements(head):
-                self._inspect_client_batch(data, head, timestamp_ms)
+                self._inspect_client_batch(data, head)
             elif examined.data is not None:
                 data, head = examined.data, batch.header(examined.data)
                 self._check_size(head.size)
@@ -85,13 +83,12 @@ class BatchValidator:
             )
         return data, head
 
-    def is_readable(self, data: Buffer, timestamp_ms: int) -> bool:
-        """Whether all records of a batch can be read. If not, every batch is inspected for a while, this one too."""
+    def has_valid_records(self, data: Buffer) -> bool:
+        """Whether a batch with a valid header is small enough to be inspected here, and all its records are valid."""
         try:
-            self._inspect(data, batch.header(data), timestamp_ms)
+            return self._inspect(data, batch.header(data))
         except Rejected:
             return False
-        return True
 
     def _needs_recompression(self, head: Header) -> bool:
         return self._codec is not None and self._codec != head.codec and not head.is_control
@@ -103,10 +100,6 @@ class BatchValidator:
         """
         return self._max_record_bytes if head.codec else None
 
-    def _needs_full_inspection(self, head: Header) -> bool:
-        """Whether the topic has a rule for every record, so that the budget does not apply."""
-        return self._compacted or self._record_limit(head) is not None
-
     def _requirements(self, head: Header) -> BatchRequirements:
         codec, level = (self._codec, self._level) if self._needs_recompression(head) else (None, None)
         return BatchRequirements(self._compacted, self._record_limit(head), codec, level)
@@ -114,34 +107,28 @@ class BatchValidator:
     def _needs_examination(self, data: Buffer, head: Header) -> NeedsExamination:
         return NeedsExamination(ExamineBatch(bytes(data), self._requirements(head)))
 
-    def _inspect_client_batch(self, data: Buffer, head: Header, timestamp_ms: int) -> None:
-        """Inspect a client's batch as closely as the budget allows. Raises RecordsRejected, NeedsExamination."""
-        in_full = self._needs_full_inspection(head)
-        if (in_full and head.count > MAX_RECORDS) or (
-            self._needs_recompression(head) and head.size > MAX_RECODED_BYTES
-        ):
+    def _inspect_client_batch(self, data: Buffer, head: Header) -> None:
+        """Check all records, or leave that to a worker process. Raises Rejected(INVALID_RECORD), NeedsExamination."""
+        is_slow_to_recompress = head.size > MAX_RECODED_BYTES and self._needs_recompression(head)
+        if is_slow_to_recompress or not self._inspect(data, head):
             raise self._needs_examination(data, head)
-        if in_full or self.inspection_budget.allows_inspection(timestamp_ms):
-            self._inspect(data, head, timestamp_ms)
-        elif not head.codec:
-            record_validation.check_records(memoryview(data)[HEADER_SIZE:], head, 1)
 
-    def _inspect(self, data: Buffer, head: Header, timestamp_ms: int) -> None:
-        """Check the records of a batch, as far as that is quick. Raises Rejected(INVALID_RECORD), NeedsExamination."""
-        count = min(head.count, MAX_RECORDS)
+    def _inspect(self, data: Buffer, head: Header) -> bool:
+        """Check all records of a batch; return False if that would take too long. Raises Rejected(INVALID_RECORD)."""
+        if head.count > MAX_RECORDS:
+            return False
+        records: Buffer = memoryview(data)[HEADER_SIZE:]
         try:
-            plain = compression.decompress(head.codec, memoryview(data)[HEADER_SIZE:], MAX_BYTES)
-            record_validation.check_records(plain, head, count, keyed=self._compacted)
+            if head.codec:
+                records = compression.decompress(head.codec, records, MAX_BYTES)
+            record_validation.check_records(records, head, keyed=self._compacted)
         except compression.TooLarge:
-            if self._needs_full_inspection(head):
-                raise self._needs_examination(data, head) from None
+            return False
         except Rejected as e:
-            self.inspection_budget.inspect_all(timestamp_ms)
             raise as_invalid(e) from e
-        else:
-            self.inspection_budget.charge(timestamp_ms, count, len(plain) if head.codec else 0)
-            if (max_record_bytes := self._record_limit(head)) is not None:
-                record_validation.check_record_sizes(plain, max_record_bytes)
+        if (max_record_bytes := self._record_limit(head)) is not None:
+            record_validation.check_record_sizes(records, max_record_bytes)
+        return True
 
     def _check_size(self, size: int) -> None:
         limit = self._settings.max_message_bytes

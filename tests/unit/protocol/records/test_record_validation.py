@@ -17,11 +17,11 @@ NOW = 1_700_000_000_000
 PLAIN = build.build([Record(0, NOW, None, b"x"), Record(0, NOW, None, b"y")])
 
 
-def errors(data: bytes, count: int | None = None, *, keyed: bool = False) -> list[int]:
+def errors(data: bytes, *, keyed: bool = False) -> list[int]:
     """Which records are refused."""
     head = batch.header(data)
     try:
-        check_records(data[HEADER_SIZE:], head, head.count if count is None else count, keyed=keyed)
+        check_records(data[HEADER_SIZE:], head, keyed=keyed)
     except RecordsRejected as e:
         return [index for index, _ in e.record_errors]
     return []
@@ -59,14 +59,18 @@ def test_a_compacted_topic_needs_keys() -> None:
     assert errors(data) == []
 
 
-def test_only_the_first_records_may_be_checked() -> None:
-    broken = damaged(PLAIN, {8: 32})
-    assert errors(broken, 1) == []
+def test_header_names_need_not_be_utf8() -> None:
+    data = build.build([Record(0, NOW, None, b"v", (("\udcff", b"v"),))])
+    assert errors(data) == []
+
+
+def test_the_base_offset_of_a_client_does_not_matter() -> None:
+    assert errors(((1 << 63) - 1).to_bytes(8) + PLAIN[8:]) == []
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_accepted_records_can_be_decoded(seed: int) -> None:
-    """Any byte may be another one: the quick walk and the reader agree on what is broken."""
+    """Any byte may be another one: the compiled reader and `body` agree on what is broken."""
     rng = Random(seed)
     sizes = [rng.choice((0, 3, 70, 9_000)) for _ in range(rng.randrange(1, 90))]
     records = [

@@ -14,7 +14,6 @@ from kcli_protocol.records.batch_validation import Rule
 from kcli_server.fast_paths import repeated_produce as produce_again
 from kcli_server.fast_paths.fetched_batches import checked
 from kcli_server.fast_paths.produce_batches import place
-from kcli_server.log.batch_validator import validator_for
 from kcli_server.log.partition_log import PartitionLog
 from tests.support.logs import NOW, new_disk, open_log
 
@@ -67,11 +66,9 @@ EXAMPLES: dict[Rule, Callable[[], bytes | bytearray]] = {
 
 
 def leader() -> PartitionLog:
-    """A log with one batch of the producer. Records are not inspected, so only the rules for batches apply."""
-    validator_for.cache_clear()
+    """A log with one batch of the producer."""
     log = open_log(new_disk(), **SETTINGS)
     log.append(good(0), 0, NOW)
-    validator_for(log.settings).inspection_budget.charge(NOW, 1_000_000)
     return log
 
 

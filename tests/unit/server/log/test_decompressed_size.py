@@ -7,7 +7,7 @@ from kcli_protocol.records import build
 from kcli_protocol.records.batch import GZIP, NONE, Record
 from kcli_server.fast_paths.produce_batches import place
 from kcli_server.log.batch_examination import NeedsExamination
-from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS, validator_for
+from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS
 from kcli_server.log.partition_log import PartitionLog
 from tests.support.logs import NOW, new_disk, open_log
 
@@ -15,12 +15,9 @@ LIMIT = 1000
 OVERHEAD = 7  # of a first record with a value of about this size, and without a key
 
 
-def busy_log() -> PartitionLog:
-    """A log that has used up its budget for inspecting records."""
-    validator_for.cache_clear()
+def limited_log() -> PartitionLog:
     log = open_log(new_disk(), max_decompressed_message_bytes=LIMIT)
     log.append(batch_of(1), 0, NOW)
-    validator_for(log.settings).inspection_budget.charge(NOW, 1_000_000)
     return log
 
 
@@ -29,9 +26,9 @@ def batch_of(*value_sizes: int, codec: int = GZIP) -> bytearray:
 
 
 def test_the_limit_applies_to_each_record_and_not_to_the_batch() -> None:
-    assert busy_log().stage(batch_of(LIMIT - OVERHEAD, 900, 900), 0, NOW).base_offset == 1
+    assert limited_log().stage(batch_of(LIMIT - OVERHEAD, 900, 900), 0, NOW).base_offset == 1
     with pytest.raises(Rejected) as refused:
-        busy_log().stage(batch_of(900, LIMIT - OVERHEAD + 1), 0, NOW)
+        limited_log().stage(batch_of(900, LIMIT - OVERHEAD + 1), 0, NOW)
     assert (refused.value.code, refused.value.message) == (
         ErrorCode.INVALID_RECORD,
         "Invalid record size: 1001 exceeds the configured maximum record size of 1000.",
@@ -41,12 +38,12 @@ def test_the_limit_applies_to_each_record_and_not_to_the_batch() -> None:
 @pytest.mark.parametrize(("codec", "base_offsets"), [(GZIP, []), (NONE, [1])])
 def test_the_fast_path_takes_only_uncompressed_batches_which_have_no_limit(codec: int, base_offsets: list[int]) -> None:
     data = batch_of(2 * LIMIT, codec=codec)
-    assert busy_log().stage_batches(place, memoryview(data), [(0, 0, len(data))], 0, NOW) == base_offsets
+    assert limited_log().stage_batches(place, memoryview(data), [(0, 0, len(data))], 0, NOW) == base_offsets
 
 
 @pytest.mark.parametrize("value_sizes", [(MAX_BYTES + 1,), (*[1] * MAX_RECORDS, LIMIT)], ids=["large", "many"])
 def test_a_worker_process_checks_what_takes_long(value_sizes: tuple[int, ...]) -> None:
     with pytest.raises(NeedsExamination) as needed:
-        busy_log().stage(batch_of(*value_sizes), 0, NOW)
+        limited_log().stage(batch_of(*value_sizes), 0, NOW)
     with pytest.raises(Rejected, match="exceeds the configured maximum record size of 1000"):
         list(needed.value.examination.steps(new_disk()))
