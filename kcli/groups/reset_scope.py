@@ -1,14 +1,34 @@
-"""The partitions of a reset."""
+"""The topics and partitions of a reset."""
 
 from collections.abc import Collection, Iterable
 
+from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.command_line import unknown
 from kcli.errors import Failure, few_of
 from kcli.groups import lookup
+from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as plan
 from kcli.text.spelling import did_you_mean
+
+
+class PinnedTopics:
+    """The ids of the topics of a reset, each read before anything else about its topic."""
+
+    def __init__(self, admin: Admin, request: GroupsRequest) -> None:
+        self._admin = admin
+        self._is_needed = request.execute
+        self.ids: dict[str, str] = {}
+        self._pin({text.partition(":")[0] for text in request.topic} - {""})
+
+    def add(self, partitions: Iterable[TopicPartition]) -> None:
+        """Include the topics that only a file or the committed offsets have named."""
+        self._pin({topic for topic, _ in partitions})
+
+    def _pin(self, names: set[str]) -> None:
+        if self._is_needed:
+            self.ids |= topic_ids(self._admin, names - self.ids.keys()) or {}
 
 
 def partitions_of_topics(admin: Admin, texts: Iterable[str]) -> tuple[TopicPartition, ...]:

@@ -79,9 +79,7 @@ def test_settings_are_copied_to_another_topic(editor, cluster, topic: str) -> No
 def test_a_topic_is_emptied(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1", b"2", b"3"])
     editor.go("topic", name=topic)
-    editor.change(
-        "Delete records", {"all records": True}, preview="first offset 3: would delete 3 records and keep 0"
-    )
+    editor.change("Delete records", {"all records": True}, preview="first offset 3: would delete 3 records and keep 0")
     assert consume(cluster.bootstrap, topic, start=3) == []
     expect(editor.main.locator(".tile", has_text="counted in offsets").locator("strong")).to_have_text("0")
 

@@ -20,6 +20,7 @@ from tests.interference.rules import Judge
 from tests.interference.runs import (
     AT_PROMPTS,
     AT_REQUESTS,
+    BEFORE_START,
     EARLY_TIMEOUT,
     OTHER_CHANGE,
     PROMPT,
@@ -90,10 +91,12 @@ def _play(stage, sample, seed):
         for kind in kinds
         if point.name == PROMPT and kind in AT_PROMPTS
     ]
+    if stage.scenario.before and REPLACED_TOPIC in kinds:
+        cases.append(Case(REPLACED_TOPIC, BEFORE_START))
     if sample is not None:
         cases = Random(f"{seed} {stage.scenario.line}").sample(cases, min(sample, len(cases)))
     colleagues = {case.interference for case in cases if stage.colleague(case.interference)}
-    judge = Judge(stage, clean, {kind: stage.observe(Case(kind, -1)) for kind in colleagues})
+    judge = Judge(stage, clean, {kind: stage.observe(Case(kind, BEFORE_START)) for kind in colleagues})
     reports = []
     for case in cases:
         observed = stage.observe(case)

@@ -2,7 +2,7 @@
 
 import re
 
-from tests.interference.runs import ERROR, OTHER_CLUSTER, PROMPT, REPLACED_TOPIC, TIMEOUT, changed_keys
+from tests.interference.runs import BEFORE_START, ERROR, OTHER_CLUSTER, PROMPT, REPLACED_TOPIC, TIMEOUT, changed_keys
 from tests.interference.site import CRASHED
 
 # A command that overwrites a change which it has seen must say so.
@@ -120,6 +120,8 @@ class Judge:
 
         It could if it was at a prompt, if it reads the resource again before it sends a change, or if it sends none.
         """
+        if case.position == BEFORE_START:
+            return True, True  # the user's earlier change has seen the former topic
         seen_by = self._stage.colleague(case.interference).seen_by
         earlier, later = observed.points[: case.position], observed.points[case.position :]
         seen_before = any(point.name.startswith(seen_by) for point in earlier)

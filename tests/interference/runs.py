@@ -26,6 +26,7 @@ KILL = "the process is killed"
 AT_PROMPTS = (REPLACED_TOPIC, OTHER_CHANGE, OTHER_CLUSTER, KILL)
 AT_REQUESTS = (ERROR, EARLY_TIMEOUT, TIMEOUT, LOST_RESPONSE, *AT_PROMPTS)
 PROMPT = "a prompt"
+BEFORE_START = -1  # as the position of an interference
 SETTLE_S = 1
 
 
@@ -161,7 +162,7 @@ class Stage:
         return self.scenario.colleague if interference == OTHER_CHANGE else None
 
     def observe(self, case):
-        """Run a case in a fork. Position -1 is before the command starts."""
+        """Run a case in a fork."""
         return self._in_fork(self._home, lambda home: self._observe(case, home))
 
     def _observe(self, case, home):
@@ -169,7 +170,7 @@ class Stage:
         if case.is_typed:
             site.require([f"context set {CONTEXT} --protected"], home)
         observer = _Interferer(self, case)
-        if case.position == -1:
+        if case.position == BEFORE_START:
             observer.interfere()
         result = site.run(_typed(line) if case.is_typed else line, home, observer, is_typed=case.is_typed)
         site.switch_to(site.clusters[0])

@@ -3,13 +3,13 @@
 Source: KIP-546 (quotas), KIP-554 (SCRAM).
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.client.admin import response_values
 from kcli.client.admin.kafka_python import KafkaPythonRequest
 from kcli.client.admin.routing import Routing
-from kcli.client.model.quotas import Entity, NewScram, Scram
+from kcli.client.model.quotas import USER, Entity, NewScram, Scram
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 
@@ -24,12 +24,12 @@ def describe_client_quotas(
     components = [{"entity_type": kind, **_match(name)} for kind, name in wanted.items()]
     response = kafka.request(KafkaPythonRequest("DescribeClientQuotas", components=components, strict=True))
     response_values.raise_error(response)
-    return {
-        tuple((part.entity_type, part.entity_name) for part in row.entity): {
-            part.key: part.value for part in row.values
-        }
-        for row in response.entries or ()
-    }
+    return {_entity(row.entity): {part.key: part.value for part in row.values} for row in response.entries or ()}
+
+
+def _entity(parts: Iterable[Any]) -> Entity:
+    """The user comes first, whatever the order in the response: Apache Kafka's is that of a hash map."""
+    return tuple(sorted(((part.entity_type, part.entity_name) for part in parts), key=lambda part: part[0] != USER))
 
 
 def alter_client_quotas(

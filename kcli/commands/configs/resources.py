@@ -106,9 +106,20 @@ class Configs(EntityConfigs):
         self._defaults |= plan.defaults(settings, values)
         return values
 
+    def matches(self, key: str, actual: ConfigValue, requested: ConfigValue) -> bool:
+        """Some implementations of Kafka report a value that equals the default as not set."""
+        is_default = actual is None and requested is not None and plan.is_same_value(self._defaults.get(key), requested)
+        return is_default or super().matches(key, actual, requested)
+
     def is_visible(self, key: str, requested: ConfigValue) -> bool:
-        """A logger always has a level. Of the configs of plugins and listeners, brokers may report other names."""
-        return requested is not None if self.kind == LOGGERS else server_files.is_plain_config(key, of_listener=False)
+        if self.kind == LOGGERS:
+            return requested is not None  # a logger always has a level
+        if self.kind == "topics":
+            # Some implementations do not report every config. Without synonyms, they may call an inherited one set.
+            setting = next((setting for setting in self.settings if setting.name == key), None)
+            return setting is not None and (requested is not None or bool(setting.synonyms))
+        # The configs of plugins and listeners may be reported under other names.
+        return server_files.is_plain_config(key, of_listener=False)
 
     def send(self, values: Values) -> Errors[str]:
         self._alter(values, validate_only=False)

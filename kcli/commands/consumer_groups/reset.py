@@ -6,7 +6,6 @@ again, and asks; the former offsets go into the journal, from which `kcli consum
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY
@@ -31,6 +30,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, all_groups=request.all_groups)
     plans_of_file = scenario.read_file(names)
+    pinned = reset_scope.PinnedTopics(admin, request)
     states, inactive = _inactive_groups(admin, names, failed)
     has_own_view = results.has_own_view(request)
     active_error = render.has_members_error if has_own_view else render.active_group_error
@@ -44,7 +44,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
     if not request.all_topics:
         reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
-    ids = topic_ids(admin, {topic for keys in partitions.values() for topic, _ in keys}) if request.execute else None
+    pinned.add(key for keys in partitions.values() for key in keys)
     new_offsets = scenario.offsets(admin, partitions, committed, failed)
     without_record = scenario.without_record
     notes += [
@@ -57,7 +57,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     preview = render.reset_preview(plans, as_table=has_own_view)
     failures: tuple[str, ...] = ()
     if request.execute and any(plans.values()):
-        change = plan_commit(admin, plans, committed, ids, is_relative=request.scenario.is_relative)
+        change = plan_commit(admin, plans, committed, pinned.ids, is_relative=request.scenario.is_relative)
         prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
         plans, failures = commit_resets(change, plans, prompt)
     elif any(plans.values()):

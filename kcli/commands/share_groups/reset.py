@@ -7,7 +7,6 @@ journal, from which `kcli share-groups undo` restores them.
 from collections.abc import Mapping, Sequence
 
 from kcli.changes.execution import Change, carry_out, raise_first_error
-from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
@@ -31,6 +30,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     (name,) = request.group
     failed: lookup.Failed = {}
     scenario = ResetScenario(request.scenario)
+    pinned = reset_scope.PinnedTopics(admin, request)
     exists = require_inactive(admin, name)
     current = describe.start_offsets(admin, name, failed) if exists else {}
     plans_of_file = scenario.read_file([name])
@@ -41,7 +41,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     reset_scope.require_partitions(admin, partitions)
     if request.scenario.to_current:
         _require_start_offsets(name, [key for key in partitions if key in current and current[key] is None])
-    ids = topic_ids(admin, {topic for topic, _ in partitions}) if request.execute else None
+    pinned.add(partitions)
     committed = committed_starts(current)
     new_offsets = scenario.offsets(admin, {name: partitions}, {name: committed}, failed)[name]
     notes = resets.no_record_warnings(key for key in scenario.without_record if key in new_offsets)
@@ -55,7 +55,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         former = {(name, key): start.offset if (start := current.get(key)) else None for key in known}
         new = flattened({name: new_offsets})
         change = Change[GroupPartition, int | None](
-            StartOffsets(admin), former, new, "reset-offsets", ids, is_derived=request.scenario.is_relative
+            StartOffsets(admin), former, new, "reset-offsets", pinned.ids, is_derived=request.scenario.is_relative
         )
         prompt = Prompt([*unknown_lines, *preview], "Reset these offsets?", request.yes)
         answers = by_group(carry_out(change, prompt))[name]

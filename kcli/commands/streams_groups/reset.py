@@ -7,7 +7,6 @@ deleted.
 
 from collections.abc import Mapping, Sequence
 
-from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
@@ -41,6 +40,7 @@ def reset_offsets(
     failed: lookup.Failed = {}
     names = lookup.choose_groups(admin, request.group, failed, lookup.STREAMS, all_groups=request.all_groups)
     plans_of_file = scenario.read_file(names)
+    pinned = reset_scope.PinnedTopics(admin, request)
     groups = _describe_groups(admin, names)
     inactive = {name: group for name, group in groups.items() if group.state in (EMPTY, DEAD)}
     notes = [render.active_group_error(name, group.state) for name, group in groups.items() if name not in inactive]
@@ -56,7 +56,7 @@ def reset_offsets(
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
         partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
         reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
-    ids = topic_ids(admin, {topic for keys in partitions.values() for topic, _ in keys}) if request.execute else None
+    pinned.add(key for keys in partitions.values() for key in keys)
     new_offsets = scenario.offsets(admin, partitions, committed, failed)
     notes += [
         render.no_record_warnings(key for key in scenario.without_record if key in new_offsets[name])
@@ -71,7 +71,7 @@ def reset_offsets(
     refused_topics: dict[str, dict[str, Refused]] = {}
     if request.execute and (any(plans.values()) or internal):
         existing = existing_topics(admin, [topic for topics in internal.values() for topic in topics])
-        change = plan_commit(admin, plans, committed, ids, is_relative=request.scenario.is_relative)
+        change = plan_commit(admin, plans, committed, pinned.ids, is_relative=request.scenario.is_relative)
         lines = [*unknown_lines, *usage.deletion_lines(admin, existing), *preview]
         # There may be only topics to delete.
         confirmation.confirm(Prompt(lines, "Reset these offsets?", request.yes))

@@ -1,0 +1,15 @@
+"""Admin calls about client quotas."""
+
+from kcli_protocol.messages.describe_client_quotas import DescribeClientQuotasResponse, EntityData, EntryData, ValueData
+from tests.support.scripted import ScriptedBroker
+from tests.support.scripted_admin import admin
+
+
+def test_the_user_of_an_entity_comes_first_even_if_the_broker_reports_it_last() -> None:
+    entry = EntryData(
+        [EntityData("client-id", "batch"), EntityData("user", "ann")], [ValueData("producer_byte_rate", 5.0)]
+    )
+    answers = {"DescribeClientQuotas": DescribeClientQuotasResponse(entries=[entry])}
+    with ScriptedBroker(answers) as broker, admin(broker) as client:
+        quotas = client.describe_client_quotas({"user": "ann", "client-id": "batch"})
+    assert quotas == {(("user", "ann"), ("client-id", "batch")): {"producer_byte_rate": 5.0}}
