@@ -173,6 +173,7 @@ class Job:
         cluster, resumed = self._first, self._resumed
         owners = [entry for entry in (self._continued_entry(), self._task.undone) if entry]
         claims = entries.unreleased_claims(owners)
+        inherited = entries.unreleased_claims(self._history)
         stored_throttle = entries.throttle_in_force(resumed)
         rate = stored_throttle if isinstance(stored_throttle, int) else None
         if resumed is None or resumed.topic_ids is None:
@@ -181,8 +182,8 @@ class Job:
             rate = throttle_claims.lowest_rate(throttle_claims.claims_of_listed_moves(moves, cluster.configs))
             if self._task.undone and self._task.undone.topic_ids is None:
                 moves += cancelled
-            claims = {**throttle_claims.claims_of_listed_moves(moves, cluster.configs), **claims}
-        inherited = entries.unreleased_claims(self._history)
+            listed = throttle_claims.claims_of_listed_moves(moves, cluster.configs)
+            claims = {**{key: inherited.get(key, claim) for key, claim in listed.items()}, **claims}
         throttle = Throttle(rate, claims=claims, inherited=inherited, seen=cluster.configs)
         if self._is_auto:
             return throttle._replace(is_new_rate=True).with_auto(AutoThrottle.above(0))

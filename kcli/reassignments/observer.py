@@ -98,11 +98,15 @@ class Observer:
         is_due = self._rounds % ROUNDS_PER_FULL_LISTING == 0
         log_dirs = {}
         for broker in sorted(replicas.keys() & self._alive):
-            is_full = not self._rounds or (broker in self._relocating and (is_due or broker in own))
-            partitions = None if is_full else replicas[broker] | self._relocating.get(broker, set())
-            directories = log_dirs[broker] = self._log_dirs(broker, partitions)
+            relocating = self._relocating.get(broker)
+            is_full = relocating is not None and (is_due or broker in own)
+            directories = self._log_dirs(broker, None if is_full else replicas[broker].union(relocating or ()))
             if directories and len(directories) > 1:
-                self._relocating[broker] = {replica[:2] for replica in future_replica_sizes({broker: directories})}
+                if relocating is None:
+                    directories = self._log_dirs(broker, None)
+                if directories:
+                    self._relocating[broker] = {replica[:2] for replica in future_replica_sizes({broker: directories})}
+            log_dirs[broker] = directories
         self._rounds += 1
         return log_dirs
 

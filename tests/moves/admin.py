@@ -99,8 +99,8 @@ class ModelAdmin:
     def describe_log_dirs(self, broker, *, partitions=None):
         self._check_alive(broker)
         stored = {disk: [] for disk in self.cluster.disks[broker]}
-        rows = (
-            self.cluster.partitions() if partitions is None else filter(None, map(self.cluster.partition, partitions))
+        rows = filter(
+            None, map(self.cluster.partition, self.cluster.hosted[broker] if partitions is None else partitions)
         )
         for row in rows:
             for logs, is_future in ((row.logs, False), (row.futures, True)):

@@ -64,6 +64,7 @@ class ModelCluster:
         self.disks = defaultdict(list)
         self.alive = set()
         self.topics = {}
+        self.hosted = defaultdict(dict)  # the partitions that have had a replica on each broker
         self.topic_ids = {}
         self.configs = defaultdict(dict)  # by kind and name
         self.moving = {}
@@ -108,6 +109,7 @@ class ModelCluster:
 
     def _create_log(self, partition, broker):
         """Like Kafka, it takes the directory with the fewest logs, however full that is."""
+        self.hosted[broker][partition.key] = None
         fewest = min(self.open_disks(broker) or self.disks[broker], key=lambda disk: disk.logs)
         partition.logs[broker] = self._new_log(self._preferred.pop((*partition.key, broker), fewest))
         return partition.logs[broker]

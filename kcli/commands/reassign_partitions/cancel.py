@@ -10,13 +10,13 @@ from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, options
 from kcli.errors import Failure
 from kcli.reassignments import queries, render, render_batches, stopping
-from kcli.reassignments.journal import record_cancellation
+from kcli.reassignments.journal import recent_entries, record_cancellation
 from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
 from kcli.reassignments.output import print_text, with_kafka_errors
 from kcli.reassignments.plan.partition_status import log_dir_statuses, replicas_if_cancelled
 from kcli.reassignments.run import Run
 from kcli.reassignments.stop_requests import Stopped, StopRequests
-from kcli.reassignments.throttles import ClearedThrottles, clear_throttles
+from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, release_entries
 from kcli.report import Report
 from kcli.text.units import count_of
 
@@ -117,7 +117,10 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         return dry_runs.report([*changes, "clear the throttles"] if changes else [])
     if not changes:
         lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
-        return Report("No partition is moving.\n", {"action": "cancel", **lists, "clearedThrottles": None})
+        # The moves of an interrupted run may have ended by themselves.
+        cleared = release_entries(admin, recent_entries(admin.cluster_id()))
+        text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
+        return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
     lines = [
         f"  {move.topic}-{move.partition} stays on {','.join(map(str, replicas_if_cancelled(move)))}" for move in moves
     ]

@@ -1,6 +1,7 @@
 """--execute: start to move partitions to other brokers, and replicas to other log directories."""
 
 from collections.abc import Collection, Iterable, Mapping
+from operator import itemgetter
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
@@ -8,15 +9,15 @@ from kcli.client.model import Cluster, Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, ConfigKey, ReassignmentPlan, TargetReplicas
 from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.printing import print_safely
-from kcli.errors import Failure, Refused
+from kcli.errors import Failure, Refused, few_of
 from kcli.reassignments import journal, queries, render
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.log_dir_moves import move_log_dirs
-from kcli.reassignments.model import Replicas
+from kcli.reassignments.model import MAX_DISK, Replicas
 from kcli.reassignments.output import PlainFailure, print_text
-from kcli.reassignments.plan import checks, throttle_claims, throttles
+from kcli.reassignments.plan import checks, disk_order, throttle_claims, throttles
 from kcli.reassignments.plan.entries import unreleased_claims
-from kcli.reassignments.plan.partition_status import current_targets, replicas_if_cancelled
+from kcli.reassignments.plan.partition_status import LogDirs, current_targets, replica_sizes, replicas_if_cancelled
 from kcli.reassignments.plan.throttle_claims import Claims
 from kcli.reassignments.throttles import ClearedThrottles, read_throttles, release, set_throttles, warn_of_write_rates
 from kcli.report import Report
@@ -57,8 +58,10 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     if not options.force:
         _check_fit(plan, cluster, replicas, moves)
     log_dirs = queries.log_dirs_of_replicas(admin, cluster, (replicas[target.key] for target in plan.targets))
-    other_brokers = {broker for _, _, broker in plan.directories} - {*log_dirs}
-    checks.check_log_dirs(plan, {**log_dirs, **queries.describe_log_dirs(admin, other_brokers)})
+    other_brokers = {broker for target in plan.targets for broker in target.replicas} - {*log_dirs}
+    log_dirs = {**log_dirs, **queries.describe_log_dirs(admin, other_brokers)}
+    checks.check_log_dirs(plan, log_dirs)
+    _warn_of_full_disks(plan, replicas, log_dirs)
     if options.dry_run:
         return dry_runs.report(render.planned_moves(plan.targets, replicas))
     current = current_targets(plan.targets, replicas, log_dirs)
@@ -118,6 +121,20 @@ def _check_fit(
     changed = checks.changed_partitions(plan, {**replicas, **without_moves})
     if changed:
         raise checks.stale_plan(changed)
+
+
+def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition, Replicas], log_dirs: LogDirs) -> None:
+    """Like Kafka's tool, --execute starts all moves at once, whatever room there is."""
+    spaces, max_disk = disk_order.disk_spaces(log_dirs), plan.max_disk or MAX_DISK
+    sizes = {replica[:2]: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))}
+    total = sum(sizes.get(target.key, 0) for target in plan.targets)
+    if all(total <= space.room(max_disk) for space in spaces.values()):
+        return
+    uses = disk_order.disk_uses(plan.targets, replicas, sizes, log_dirs)
+    if full_disks := disk_order.overfilled_at_once(uses, spaces, max_disk):
+        described = few_of([disk.describe(max_disk) for disk in full_disks], "; ")
+        print_safely(f"Warning: with all moves at once, {described}.", err=True)
+        print_safely("'kcli reassign apply' starts each move only when its disk has room.", err=True)
 
 
 def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:

@@ -235,6 +235,18 @@ def safe_order(uses: Sequence[DiskUse], spaces: Mapping[Directory, DiskSpace], m
     return DiskOrder(tuple(order), blocked)
 
 
+def overfilled_at_once(
+    uses: Iterable[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float
+) -> list[FullDisk]:
+    """The directories that pass the limit if all moves begin together, and those to them end first."""
+    incoming = _incoming(uses)
+    return [
+        FullDisk(directory, spaces[directory].capacity, spaces[directory].used + incoming[directory])
+        for directory in sorted(incoming.keys() & spaces.keys())
+        if incoming[directory] > spaces[directory].room(max_disk)
+    ]
+
+
 def startable_moves(
     order: Iterable[DiskUse], spaces: Mapping[Directory, DiskSpace], max_disk: float
 ) -> list[TargetReplicas]:
@@ -248,12 +260,16 @@ def startable_moves(
     return startable
 
 
-def _tight_directories(uses: Iterable[DiskUse], room: Mapping[Directory, int]) -> set[Directory]:
+def _incoming(uses: Iterable[DiskUse]) -> dict[Directory, int]:
     incoming = defaultdict[Directory, int](int)
     for use in uses:
         for directory, size in use.arrivals.items():
             incoming[directory] += size
-    return {directory for directory, size in incoming.items() if size > room.get(directory, size)}
+    return incoming
+
+
+def _tight_directories(uses: Iterable[DiskUse], room: Mapping[Directory, int]) -> set[Directory]:
+    return {directory for directory, size in _incoming(uses).items() if size > room.get(directory, size)}
 
 
 def _harmless_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> tuple[list[DiskUse], list[DiskUse]]:

@@ -41,11 +41,11 @@ def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
 
 
 def _last_about(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
-    """The last entry that concerns a partition of the plan, or what it cordons."""
+    """The last entry that concerns a partition of the plan, or what it cordons; None if that was rolled back."""
     keys = {target.key for target in plan.targets}
     for entry in entries:
         if any(target.key in keys for target in entry.plan) or (plan.cordons and entry.cordons == plan.cordons):
-            return entry
+            return None if any(other.undoes == entry.id for other in entries) else entry
     return None
 
 
@@ -85,7 +85,7 @@ def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassig
     """The entry of an unfinished drain that was typed again. Its new plan has only the partitions that are left."""
     entry = _last_about(entries, plan)
     is_same_drain = entry and plan.cordons and entry.cordons == plan.cordons and entry.outcome != "done"
-    return entry if entry and is_same_drain and not any(other.undoes == entry.id for other in entries) else None
+    return entry if is_same_drain else None
 
 
 def continuation(
