@@ -61,6 +61,18 @@ def test_a_move_that_somebody_has_cancelled_is_not_started_again(story):
     assert story.finish(story.ann).failures == ("t-0: Neither in place nor moving: the reassignment was cancelled.",)
 
 
+def test_a_cancelled_move_is_not_done_because_a_broker_still_lists_its_new_replica(story):
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(0, 1)]), options(1))
+    story.play(2, story.ann)
+    partition = story.cluster.partition(("t", 0))
+    story.cluster.cancel(partition)
+    partition.replicas = (0, 1)
+    story.play(2, story.ann)
+    partition.replicas = (0,)
+    assert story.finish(story.ann).data["outcome"] == "failed"
+
+
 def test_a_dead_broker_holds_up_only_the_moves_that_need_it(story):
     story.topic("t", (0, 3), (0,), (0, 3))
     story.cluster.kill_broker(3)

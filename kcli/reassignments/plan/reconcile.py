@@ -272,12 +272,20 @@ class _Round:
         elif key in cluster.moves:
             self._classify_reassigning(target)
         elif cluster.partitions[key].replicas == target.replicas and not self._misplaced(target):
+            self._classify_in_place(target)
+        elif key not in self._failed:
+            self._classify_unfinished(target)
+
+    def _classify_in_place(self, target: TargetReplicas) -> None:
+        """A broker that has not heard of a cancellation yet still lists the replicas that were being added."""
+        key = target.key
+        added = {*target.replicas}.difference(self._goal.origins.get(key, target.replicas))
+        is_proven = key in self._state.placed or added.issubset(self._cluster.partitions[key].isr)
+        if is_proven or self._has_settled(key):
             self._done.append(target)
             self._submitted[key] = Submission()  # it is not moved again if somebody else takes it back
             for remembered in (self._failed, self._cancelling, self._given_up):
                 remembered.pop(key, None)
-        elif key not in self._failed:
-            self._classify_unfinished(target)
 
     def _classify_reassigning(self, target: TargetReplicas) -> None:
         key = target.key
@@ -343,11 +351,15 @@ class _Round:
                 brokers.add(broker)
         return brokers
 
-    def _wait_for_clarity(self, key: TopicPartition, reason: str) -> None:
+    def _has_settled(self, key: TopicPartition) -> bool:
+        """Note that a partition's state is unclear, and return whether it has been so for longer than brokers lag."""
         since_ms = self._state.unclear_since.get(key, self._now_ms)
         if self._now_ms - since_ms < SETTLE_MS:
             self._unclear_since[key] = since_ms
-        else:
+        return key not in self._unclear_since
+
+    def _wait_for_clarity(self, key: TopicPartition, reason: str) -> None:
+        if self._has_settled(key):
             self._failed[key] = reason
 
     # -- moves that are cancelled
