@@ -48,7 +48,7 @@ def planned_log_dirs(layout: ReplicaLayout) -> dict[int, tuple[LogDirectory, ...
 
 
 def order_moves(layout: ReplicaLayout, moves: Moves) -> DiskOrder:
-    """The moves in a safe order. Each new replica on a broker with several directories gets one of them."""
+    """The moves in a safe order. Each new replica with data gets a directory, if its broker has several."""
     targets = [TargetReplicas(*key, replicas, (ANY,) * len(replicas)) for key, replicas in moves.items()]
     log_dirs = planned_log_dirs(layout)
     return order_by_disks(targets, layout.partitions, layout.sizes, log_dirs, layout.policy.max_disk, name_all=True)

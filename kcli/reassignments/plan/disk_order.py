@@ -170,8 +170,9 @@ def choose_directories(
         directories = [(broker, path) for path in choices[broker]]
         if not name_all and sum(sizes.get(key, 0) for key in keys) <= min(room[directory] for directory in directories):
             continue
-        for key in sorted(keys, key=lambda key: -sizes.get(key, 0)):
-            size = sizes.get(key, 0)
+        # Empty replicas would all go to the same directory, and grow there. The broker spreads them.
+        for key in sorted(filter(sizes.get, keys), key=lambda key: -sizes[key]):
+            size = sizes[key]
             # Room that is there now is better than room that another move has to make.
             roomy = [directory for directory in directories if room[directory] >= size]
             best = max(roomy or directories, key=lambda directory: room[directory] + freed[directory])

@@ -81,7 +81,7 @@ class Search:
         self._raises = Counter[tuple[str, int]]()
 
     def balance(self) -> None:
-        """Reach the aims, or come as close as noticeable improvements lead. A balanced one is left alone."""
+        """Reach the aims, or come as close as noticeable improvements lead. Within the limits, nothing moves."""
         if present_violation := self.assignment.violation():
             self._run_rounds(present_violation)
 
@@ -92,8 +92,10 @@ class Search:
         self._run_rounds(math.inf)
 
     def _run_rounds(self, least_violation: float) -> None:
-        assignment, aims = self.assignment, self.assignment.limits.aims()
-        best_log_length, best_round = len(assignment.log), 0
+        assignment = self.assignment
+        aims = assignment.limits.aims()
+        best_log_length = len(assignment.log)
+        best_round = 0
         self._spread_large_replicas()
         for round_number in range(_MAX_ROUNDS):
             self._make_best_moves()
@@ -105,7 +107,9 @@ class Search:
             if not missed_goals:
                 return
             if is_improvement(least_violation, remaining := assignment.violation()):
-                least_violation, best_log_length, best_round = remaining, len(assignment.log), round_number
+                least_violation = remaining
+                best_log_length = len(assignment.log)
+                best_round = round_number
             elif round_number - best_round >= _PATIENCE:
                 break
             for goal in missed_goals:

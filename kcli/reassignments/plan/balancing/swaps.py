@@ -10,7 +10,6 @@ from kcli.reassignments.plan.balancing.assignment import Assignment, Move
 # A smaller gain is a rounding error.
 MIN_GAIN = 1e-9
 # A swap tries so many partitions of a broker at so many destinations, from each of which so many others may leave.
-# Its time is the product of these four numbers.
 _SWAP_PARTITIONS = 12
 _SWAP_DESTINATIONS = 3
 _SWAP_RETURNS = 3
@@ -21,9 +20,9 @@ _SWAP_SAMPLE = 300
 Movable = Mapping[int, Sequence[int]]
 
 
-def by_broker(holdings: Iterable[tuple[int, int]]) -> Movable:
+def by_broker(replicas: Iterable[tuple[int, int]]) -> Movable:
     movable = defaultdict[int, list[int]](list)
-    for partition, broker in holdings:
+    for partition, broker in replicas:
         movable[broker].append(partition)
     return dict(movable)
 
@@ -46,7 +45,8 @@ def make_chain(assignment: Assignment, topic: int, movable: Movable) -> bool:
 
 def make_rotation(assignment: Assignment, partition: int, source: int, movable: Movable) -> bool:
     """Relieve a broker of a partition, and pass on the others of its topic, `movable`, to keep the topic as even."""
-    counts, log_length = assignment.topic_counts[assignment.topics[partition]], len(assignment.log)
+    counts = assignment.topic_counts[assignment.topics[partition]]
+    log_length = len(assignment.log)
     for destination in assignment.affordable_destinations(partition, source):
         gain = _try_move(assignment, Move(partition, source, destination))
         for chain in _shortest_chains(assignment, [destination], movable) if gain > -math.inf else ():
@@ -60,7 +60,8 @@ def make_rotation(assignment: Assignment, partition: int, source: int, movable: 
 
 def _shortest_chains(assignment: Assignment, sources: Sequence[int], movable: Movable) -> Iterator[list[Move]]:
     """For each broker that can be reached from `sources`, a shortest chain of moves of different partitions."""
-    chains, queue = {broker: list[Move]() for broker in sources}, list(sources)
+    chains = {broker: list[Move]() for broker in sources}
+    queue = list(sources)
     for source in queue:
         for partition in movable.get(source, ()):
             if any(move.partition == partition for move in chains[source]):
@@ -94,7 +95,8 @@ def make_swap(assignment: Assignment, source: int, movable: Movable) -> bool:
 
 
 def _swap(assignment: Assignment, move: Move, others: Sequence[int]) -> bool:
-    log_length, gain = len(assignment.log), _try_move(assignment, move)
+    log_length = len(assignment.log)
+    gain = _try_move(assignment, move)
     for _ in range(_SWAP_RETURNS):
         if not -math.inf < gain <= MIN_GAIN or (next_move := _best_move(assignment, move.destination, others)) is None:
             break
@@ -105,7 +107,8 @@ def _swap(assignment: Assignment, move: Move, others: Sequence[int]) -> bool:
 
 
 def _best_move(assignment: Assignment, source: int, partitions: Iterable[int]) -> Move | None:
-    best_gain, best_move = MIN_GAIN, None
+    best_gain = MIN_GAIN
+    best_move = None
     for partition in partitions:
         if source in assignment.assigned[partition]:
             removal_gain = assignment.removal_gain(partition, source)
@@ -113,7 +116,8 @@ def _best_move(assignment: Assignment, source: int, partitions: Iterable[int]) -
                 destinations = assignment.affordable_destinations(partition, source)
                 cost, destination = assignment.cheapest(partition, destinations, removal_gain - best_gain)
                 if destination is not None:
-                    best_gain, best_move = removal_gain - cost, Move(partition, source, destination)
+                    best_gain = removal_gain - cost
+                    best_move = Move(partition, source, destination)
     return best_move
 
 

@@ -224,6 +224,11 @@ def test_a_plan_names_the_directory_that_has_room():
     assert [target.log_dirs for target in order_moves(layout, drain(layout, [0])).targets] == [("/d1",)]
 
 
+def test_the_broker_spreads_empty_replicas_over_its_directories():
+    layout = with_directories(cluster("..", [(0,), (0,)], [0, 0]), {0: [GB], 1: [GB, 2 * GB]})
+    assert {target.log_dirs for target in order_moves(layout, drain(layout, [0])).targets} == {("any",)}
+
+
 def test_a_successor_without_room_is_rejected_with_its_disk():
     layout = with_directories(cluster("..", [(0,)], [20 * GB]), {0: [60 * GB], 1: [20 * GB]})
     with pytest.raises(Failure, match=r"no safe order: with t-0, /d0 on broker 1 would be 1.0 GB above 95%"):
