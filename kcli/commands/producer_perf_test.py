@@ -21,21 +21,29 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import argparse4j, options, suggestions
 from kcli.command_line.options import INT, LONG, Given
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import disk_check, json_results, limit_options, parallel_producers, payloads, progress, render
+from kcli.perf import (
+    disk_check,
+    json_results,
+    limit_options,
+    parallel_producers,
+    payloads,
+    progress,
+    record_options,
+    render,
+)
 from kcli.perf.disk_use import Room, Writing
-from kcli.perf.java_random import SplittableRandom
 from kcli.perf.kafka_metrics import producer_metrics
 from kcli.perf.limits import ENDLESS, CheckedLimit, Limits, with_checks
 from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
 from kcli.perf.plan import split_evenly
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerResult, ProducerRun
+from kcli.perf.record_options import RANDOM, TRANSACTION_MS
 from kcli.report import Report
 
 CLIENT_ID = "perf-producer-client"
 RECORD_BYTES, UNLIMITED, INTERVAL_MS = 1000, "-1", 5000
-TRANSACTION_MS = 3000
-MAX_PRODUCERS, MAX_KEYS, MAX_HEADERS, MAX_HEADER_BYTES = 64, 1 << 20, 1000, 1 << 20
+MAX_PRODUCERS = 64
 EXAMPLES = """
     kcli producer-perf-test --num-records 5000000
     kcli producer-perf-test --topic first --record-size 100 --num-records 5000000 --command-property acks=1 linger.ms=10
@@ -52,7 +60,6 @@ largest record, failures that end a run.\
 """
 # In a run without a number of records, the numbers of --payload-monotonic of two producers begin this far apart.
 NUMBERS_APART = 10**12
-NO_KEYS, IN_TURN, RANDOM = DISTRIBUTIONS = ("none", "range", "random")
 FEW_BYTES = 1 << 17  # a run with fewer letters writes the same as Kafka's tool, even if nobody asks for it
 PAYLOAD_OPTIONS = ("--record-size", "--payload-file", "--payload-monotonic")
 KCLI_OPTIONS = {
@@ -169,13 +176,7 @@ def _check_numbers(request: ProducerPerfRequest) -> None:
         raise Usage("--transaction-duration-ms should be greater than zero.")
     if request.reporting_interval <= 0:
         raise Usage("--reporting-interval should be greater than zero.")
-    key_range, has_keys = request.record_key_range, request.key_distribution != NO_KEYS
-    if key_range is not None and key_range <= 0:
-        raise Usage("--record-key-range should be greater than zero.")
-    if has_keys and key_range is None:
-        raise Usage("--record-key-range is required when --key-distribution is 'range' or 'random'.")
-    if key_range is not None and not has_keys:
-        raise Usage("--key-distribution must be 'range' or 'random' when --record-key-range is specified.")
+    record_options.check_key_range(request)
     if request.throughput == 0:
         raise Usage("--throughput 0 would send nothing, ever. Use -1 for no limit.")
 
@@ -188,16 +189,9 @@ def _check_kcli_options(request: ProducerPerfRequest) -> None:
     for name, value in {"record-size": request.record_size, "record-size-max": most}.items():
         if value is not None and value > payloads.MAX_RECORD_BYTES:
             raise Usage(f"--{name} is above {payloads.MAX_RECORD_BYTES}.")
-    for name, low, number, high in (
-        ("producers", 1, request.producers, MAX_PRODUCERS),
-        ("keys", 0, request.keys, MAX_KEYS),
-        ("headers", 0, request.headers, MAX_HEADERS),
-        ("header-size", 0, request.header_size, MAX_HEADER_BYTES),
-    ):
-        if not low <= number <= high:
-            raise Usage(f"--{name} is a number from {low} to {high}.")
-    if request.keys and request.record_key_range:
-        raise Usage("--keys and --record-key-range cannot be specified together.")
+    if not 1 <= request.producers <= MAX_PRODUCERS:
+        raise Usage(f"--producers is a number from 1 to {MAX_PRODUCERS}.")
+    record_options.check_keys_and_headers(request)
     if request.producers > request.records - request.warmup_records:
         raise Usage("--producers is above the number of records.")
 
@@ -237,29 +231,16 @@ def _throughput(text: str) -> float:
     help=f"The size of the values, which are random letters. Default: {RECORD_BYTES}.",
 )
 @click.option("--record-size-max", type=INT, metavar="BYTES", help="Vary the sizes between --record-size and this.")
-@click.option("--payload-file", metavar="FILE", help="Choose the values at random from this file.")
-@click.option(
-    "--payload-delimiter", metavar="REGEX", default="\\n", help="The separator in that file. Default: a line feed."
-)
+@record_options.payload_file
 @click.option("--payload-monotonic", is_flag=True, help="Use rising numbers as values.")
-@click.option("--keys", type=INT, metavar="N", default=0, help="The number of different keys. Default: no keys.")
-@click.option("--headers", type=INT, metavar="N", default=0, help="The number of headers. Default: 0.")
-@click.option(
-    "--header-size", type=INT, metavar="BYTES", default=16, help="The size of the headers' values. Default: 16."
-)
+@record_options.keys_and_headers
 @click.option("--producers", type=INT, metavar="N", default=1, help="The number of processes that write. Default: 1.")
 @click.option("--command-property", multiple=True, metavar="K=V ...", help="Producer settings: one or more words.")
 @click.option("--command-config", metavar="FILE", help="A file of producer settings (security.protocol=... and so on).")
 @click.option("--producer-props", multiple=True, metavar="K=V ...", help="Deprecated: --command-property.")
 @click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
 @click.option("--print-metrics", is_flag=True, help=METRICS)
-@click.option("--transactional-id", metavar="ID", help="Write in transactions, with this id.")
-@click.option(
-    "--transaction-duration-ms",
-    type=LONG,
-    metavar="MS",
-    help="Write in transactions that are committed after this time. Default with an id: 3000.",
-)
+@record_options.transactions
 @click.option(
     "--warmup-records", type=LONG, metavar="N", default=0, help="Also print totals without the first N records."
 )
@@ -270,14 +251,7 @@ def _throughput(text: str) -> float:
     default=INTERVAL_MS,
     help="The interval between reports. Default: 5000.",
 )
-@click.option("--record-key-range", type=INT, metavar="N", help="Use the numbers from 0 to N-1 as keys.")
-@click.option(
-    "--key-distribution",
-    type=click.Choice(DISTRIBUTIONS),
-    default=NO_KEYS,
-    metavar="NAME",
-    help="How these keys are used: range (in turn) or random. Default: none.",
-)
+@record_options.key_range
 @click.option(
     "--random-seed",
     type=LONG,
@@ -336,7 +310,7 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
     if not topics:
         raise Usage("--topic names no topic.")
     throughput = request.throughput / producers if request.throughput > 0 else -1.0
-    headers = [(f"header-{number}", b"h" * request.header_size) for number in range(request.headers)]
+    headers = record_options.make_headers(request)
     transaction_ms = request.transaction_duration_ms or TRANSACTION_MS
     parts = zip(split_evenly(total, producers), split_evenly(request.warmup_records, producers), strict=True)
     loads, start = list[ProducerLoad](), 0
@@ -389,13 +363,7 @@ def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int
         values = letters or payloads.rising_numbers(records, start)
         if pieces:
             values = payloads.drawn_pieces(pieces, seed + number, random_range)
-        if request.keys:
-            return values._replace(keys=payloads.keys_in_turn(request.keys, start, b"key-%07d"))
-        if request.key_distribution == IN_TURN:
-            return values._replace(keys=payloads.keys_in_turn(key_range, start))
-        if random_range and values.keys is None:
-            return values._replace(keys=payloads.random_keys(SplittableRandom(seed + number), random_range))
-        return values
+        return record_options.with_keys(values, request, start=start, seed=seed + number)
 
     return make
 
@@ -405,10 +373,7 @@ def _pieces(request: ProducerPerfRequest) -> list[bytes]:
     if request.payload_file is None:
         return []
     options.print_notice(f"Reading payloads from: {os.path.abspath(request.payload_file)}")
-    try:
-        pieces = payloads.read_pieces(request.payload_file, request.payload_delimiter)
-    except re.error as error:
-        raise Setup(f"--payload-delimiter is not a regular expression: {error}") from error
+    pieces = record_options.read_payload_file(request.payload_file, request.payload_delimiter)
     options.print_notice(f"Number of records read: {len(pieces)}")
     return pieces
 

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import Broker, ConfigResource, NewTopic
+from kcli.client.model.moves import LogDirectory
 from kcli.command_line import options
 from kcli.command_line.notices import warn
 from kcli.errors import Failure, Refused
@@ -19,10 +20,17 @@ MIN_CHECKED_BYTES = 10**7
 LOOK_MS = 3000
 
 
-class FreeSpace(NamedTuple):
-    """The free bytes of all brokers. `is_local` if their log directories are folders of this machine."""
+class Disk(NamedTuple):
+    """A file system with log directories.
 
-    bytes: int
+    brokers   the ids of the brokers that use it
+    replicas  how many replicas of a run's topics it holds
+    is_local  whether its log directories are on this machine
+    """
+
+    free_bytes: int
+    brokers: frozenset[int]
+    replicas: int
     is_local: bool
 
 
@@ -35,9 +43,9 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
         with options.open_admin(connection) as admin, admin.within(LOOK_MS):
             storage = topic_storage(admin, topics)
             brokers = admin.describe_cluster().brokers
-            space = free_space(admin, brokers) if runs_here(brokers) else None
-            if space and space.is_local:
-                free_bytes = space.bytes
+            disks = describe_disks(admin, brokers, topics) if runs_here(brokers) else []
+            if disks and all(disk.is_local for disk in disks):
+                free_bytes = bytes_until_full(disks)
                 check_ms = broker_number(admin, brokers[0], disk_use.RETENTION_CHECK, check_ms)
     except Failure:
         # A producer needs none of these requests. If the brokers do not answer it either, the run reports that.
@@ -75,19 +83,40 @@ def broker_number(admin: Admin, broker: Broker, name: str, default: int) -> int:
     return int(values[0]) if values and values[0] else default
 
 
-def free_space(admin: Admin, brokers: Sequence[Broker]) -> FreeSpace | None:
-    """None if a broker does not say it: it is too old, or this user lacks the right to ask."""
+def describe_disks(admin: Admin, brokers: Sequence[Broker], topics: Sequence[str]) -> list[Disk]:
+    """The brokers' disks. Empty if a broker does not report them: it is too old, or this user lacks the permission."""
     try:
         by_broker = {broker.id: admin.describe_log_dirs(broker.id) for broker in brokers}
     except Failure:
-        return None
+        return []
     directories = [(broker, row) for broker, rows in by_broker.items() for row in rows if not row.error_code]
-    if not directories or any(row.usable_bytes < 0 for _, row in directories):
-        return None
+    if any(row.usable_bytes < 0 for _, row in directories):
+        return []
     # Directories of one machine that have the same capacity are taken to share a disk.
     is_one_machine = runs_here(brokers)
-    disks = {(None if is_one_machine else broker, row.total_bytes): row.usable_bytes for broker, row in directories}
-    return FreeSpace(sum(disks.values()), is_one_machine and all(os.path.isdir(row.path) for _, row in directories))
+    by_disk: dict[tuple[int | None, int], list[tuple[int, LogDirectory]]] = {}
+    for broker, row in directories:
+        by_disk.setdefault((None if is_one_machine else broker, row.total_bytes), []).append((broker, row))
+    return [
+        Disk(
+            free_bytes=min(row.usable_bytes for _, row in rows),
+            brokers=frozenset(broker for broker, _ in rows),
+            replicas=sum(replica.topic in topics for _, row in rows for replica in row.replicas),
+            is_local=is_one_machine and all(os.path.isdir(row.path) for _, row in rows),
+        )
+        for rows in by_disk.values()
+    ]
+
+
+def bytes_until_full(disks: Sequence[Disk]) -> int:
+    """How much all replicas together can grow, evenly, until the first disk is full.
+
+    Topics that do not exist yet are expected to be spread evenly over the brokers.
+    """
+    shares = [disk.replicas for disk in disks]
+    if not any(shares):
+        shares = [len(disk.brokers) for disk in disks]
+    return min(disk.free_bytes * sum(shares) // share for disk, share in zip(disks, shares, strict=True) if share)
 
 
 def runs_here(brokers: Sequence[Broker]) -> bool:

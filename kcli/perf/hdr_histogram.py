@@ -19,7 +19,8 @@ from kcli_protocol.records.body import put_varint, varint
 DIGITS = 4
 MAX_DIGITS = 5
 LOWEST_VALUE = 1
-MIN_HIGHEST_VALUE = 2 * LOWEST_VALUE
+# A day in microseconds. Some libraries cannot add a histogram to one with a smaller range, so all declare this one.
+HIGHEST_VALUE = 86_400_000_000
 MAX_INFLATED_BYTES = 64 << 20  # more than the counts of any histogram take
 
 _COMPRESSED_COOKIE, _V2_COOKIE = 0x1C849314, 0x1C849313
@@ -31,7 +32,7 @@ _HEADER = struct.Struct(">IIIIQQd")
 
 def encoded(counts: Iterable[tuple[int, int]]) -> str:
     """Encode pairs of a value and how often it occurred."""
-    slot_bits, highest = _slot_bits(DIGITS), MIN_HIGHEST_VALUE
+    slot_bits, highest = _slot_bits(DIGITS), HIGHEST_VALUE
     slots: Counter[int] = Counter()
     for value, count in counts:
         bucket = max(value.bit_length() - slot_bits - 1, 0)

@@ -1,17 +1,19 @@
-"""Draws a run: its rate over time, and the distribution of latencies. Needs the optional library matplotlib."""
+"""Draws a run: its throughput and latency over time, and the percentiles. Needs the optional library matplotlib."""
 
 import importlib.util
 import os
-from collections.abc import Mapping
-from itertools import accumulate
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kcli.errors import Setup
 from kcli.perf import hdr_histogram
-from kcli.perf.model import MB
+from kcli.perf.model import MB, Latencies
 from kcli.text.libraries import missing_libraries
 
-SIZE_INCHES, DOTS_PER_INCH = (9, 7), 120
+SIZE_INCHES, DOTS_PER_INCH = (9, 9), 120
+PLAIN_NUMBER = "{x:,.10g}"
+# On the axis of percentiles, a share is at 1 / (1 - share). With a log scale, each further nine then has the same room.
+PERCENTILE_TICKS = {1: "0", 2: "50", 10: "90", 100: "99", 1000: "99.9", 10_000: "99.99", 100_000: "99.999"}
 
 
 def new_figure(size_inches: tuple[int, int]) -> Any:
@@ -40,22 +42,63 @@ def check_possible(path: str) -> None:
         raise Setup(f"Cannot write {path}", "Name a file in a folder that exists, and to which you may write.")
 
 
+def finish_latency_axes(axes: Any) -> None:
+    """Give a plot of latencies a log scale with plain numbers, a grid and a legend."""
+    axes.set_yscale("log", subs=(2, 5))
+    axes.yaxis.set_major_formatter(PLAIN_NUMBER)
+    axes.yaxis.set_minor_formatter(PLAIN_NUMBER)
+    axes.set(ylabel="latency, ms")
+    axes.grid(visible=True, alpha=0.3)
+    axes.legend()
+
+
+def stored_latencies(run: Mapping[str, Any], name: str) -> Latencies:
+    """The histogram of a result; empty if it has none. Raises Setup."""
+    try:
+        return Latencies(hdr_histogram.decoded(run["histogram"]["hdr"]) if "histogram" in run else [])
+    except ValueError as error:
+        raise Setup(f"The histogram of {name} cannot be read: {error}") from error
+
+
+def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
+    """For each latency: the position on the axis of percentiles from which it applies, and its value in ms."""
+    curve, remaining = [], latencies.records
+    for us, count in sorted(latencies.counts.items()):
+        curve.append((latencies.records / remaining, max(us, 1) / 1000))
+        remaining -= count
+    return [*curve, (latencies.records, curve[-1][1])]
+
+
 def draw(run: Mapping[str, Any], title: str, path: str) -> None:
     """Write a PNG of the result of a run. Raises Setup: no library, no such folder, an invalid result."""
     figure = new_figure(SIZE_INCHES)
-    try:
-        counts = hdr_histogram.decoded(run["histogram"]["hdr"]) if "histogram" in run else []
-    except ValueError as error:
-        raise Setup(f"The histogram of {title} cannot be read: {error}") from error
-    rate_axes, *latency_axes = figure.subplots(2 if counts else 1, squeeze=False)[:, 0]
+    latencies = stored_latencies(run, title)
     rows = [row for row in run["series"] if row["elapsed_ms"]]
-    edges = [row["start_ms"] / 1000 for row in rows] + [(rows[-1]["start_ms"] + rows[-1]["elapsed_ms"]) / 1000]
-    rate_axes.stairs([row["bytes"] / MB / row["elapsed_ms"] * 1000 for row in rows], edges, fill=True)
-    rate_axes.set(title=title, xlabel="seconds", ylabel="MB/s", ylim=(0, None))
-    for axes in latency_axes:
-        total = sum(count for _, count in counts)
-        shares = [100 * count_so_far / total for count_so_far in accumulate(count for _, count in counts)]
-        axes.step([max(us, 1) / 1000 for us, _ in counts], shares, where="post")
-        axes.set(xscale="log", xlabel="latency, ms", ylabel="% of the records", ylim=(0, 100))
-        axes.grid(visible=True, alpha=0.3)
+    latency_rows = [row for row in rows if row.get("avg_ms")]
+    panels = iter(figure.subplots(1 + bool(latency_rows) + bool(latencies.records), squeeze=False)[:, 0])
+    axes = next(panels)
+    axes.plot(_middles_s(rows), [row["bytes"] / MB / row["elapsed_ms"] * 1000 for row in rows], marker=".")
+    axes.set(title=title, xlabel="seconds", ylabel="MB/s", xlim=(0, None))
+    axes.set_ylim(0, 1.05 * axes.get_ylim()[1])
+    axes.grid(visible=True, alpha=0.3)
+    if latency_rows:
+        axes = next(panels)
+        for field, label in (("max_ms", "max"), ("avg_ms", "average")):
+            axes.plot(_middles_s(latency_rows), [row[field] for row in latency_rows], marker=".", label=label)
+        axes.set(xlabel="seconds", xlim=(0, None))
+        finish_latency_axes(axes)
+    if latencies.records:
+        _draw_percentiles(next(panels), latencies)
     save(figure, path)
+
+
+def _middles_s(rows: Sequence[Mapping[str, Any]]) -> list[float]:
+    return [(row["start_ms"] + row["elapsed_ms"] / 2) / 1000 for row in rows]
+
+
+def _draw_percentiles(axes: Any, latencies: Latencies) -> None:
+    axes.step(*zip(*percentile_curve(latencies), strict=True), where="post", label=f"{latencies.records:,} records")
+    axes.set_xscale("log", subs=())
+    axes.set_xticks(list(PERCENTILE_TICKS), list(PERCENTILE_TICKS.values()))
+    axes.set(xlabel="percentile", xlim=(1, max(latencies.records, 2)))
+    finish_latency_axes(axes)

@@ -201,7 +201,8 @@ class ProducerRun:
                 now_ms, sent, load.payloads.size if load.payloads.size is not None else list(map(len, values))
             )
             transactions.before_send(now_ms)
-            self._send_chunk(producer, load.topics[topic_index % len(load.topics)], values, mark)
+            keys = load.payloads.keys(sent, count) if load.payloads.keys else None
+            send_chunk(producer, load.topics[topic_index % len(load.topics)], keys, values, load.headers, mark)
             self._sent += count
             if not pace.limited:
                 producer.reduce_backlog()
@@ -212,15 +213,6 @@ class ProducerRun:
         # Without the time after the last record, the rate would be above the pace.
         while records < load.records and (remaining_ms := end_ms - self._now()) > 0:
             producer.poll(remaining_ms)
-
-    def _send_chunk(self, producer: Producer, topic: str, values: list[bytes], mark: SentRecords) -> None:
-        make_keys, headers = self._load.payloads.keys, self._load.headers
-        if make_keys is None and not headers:
-            producer.send_values(topic, values, mark=mark)
-            return
-        keys = make_keys(mark.first, len(values)) if make_keys else [None] * len(values)
-        for index, (key, value) in enumerate(zip(keys, values, strict=True)):
-            producer.send(topic, key, value, headers, mark=mark, index=index)
 
     # --- results
 
@@ -291,6 +283,17 @@ def brokers_failure(failed: FailedRecords, untaken_ms: float, limit_ms: int) -> 
         f"No broker has accepted a record for {limit_ms} ms (delivery.timeout.ms): the run ends here",
         "Are the brokers running? Try 'kcli cluster status'.",
     )
+
+
+def send_chunk(
+    producer: Producer, topic: str, keys: list[bytes] | None, values: list[bytes], headers: Headers, mark: object
+) -> None:
+    """Send records that share a mark, all at once if they consist only of values."""
+    if keys is None and not headers:
+        producer.send_values(topic, values, mark=mark)
+        return
+    for index, value in enumerate(values):
+        producer.send(topic, keys[index] if keys else None, value, headers, mark=mark, index=index)
 
 
 def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = False) -> None:

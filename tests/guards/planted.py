@@ -356,9 +356,17 @@ KEEPING_DATA = (
     GuardBug(
         name="the-room-of-perf-max-ignores-replicas",
         file="kcli/commands/perf/max_rate/topic.py",
-        old="DISK_SHARE / self.replication_factor",
+        old="DISK_SHARE / min(self.replication_factor, len(disk.brokers))",
         new="DISK_SHARE",
         harm="perf max fills the disks",
+        tests=("tests/unit/kcli/commands/perf/max_rate/test_topic.py",),
+    ),
+    GuardBug(
+        name="the-room-of-perf-max-is-that-of-the-emptiest-disk",
+        file="kcli/commands/perf/max_rate/topic.py",
+        old="        return min(\n",
+        new="        return max(\n",
+        harm="perf max fills the fullest disk",
         tests=("tests/unit/kcli/commands/perf/max_rate/test_topic.py",),
     ),
     GuardBug(

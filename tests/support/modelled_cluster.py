@@ -29,6 +29,9 @@ class ModelledCluster:
     """Rates are in records per second.
 
     per_producer    what one producer sends with a whole processor
+    in_flight_rate  what one producer sends while it waits for responses
+    other_load      the share of the processors that other programs use
+    fetch_delay_ms  how long each fetch takes
     pauses_per_min  how often the cluster stands still for `pause_ms`
     cold_ms         for how long it takes only a hundredth of its capacity at first
     """
@@ -39,6 +42,9 @@ class ModelledCluster:
     processors: int = 16
     quota: float = inf
     read_capacity: float | None = None
+    in_flight_rate: float = inf
+    other_load: float = 0.0
+    fetch_delay_ms: float = 0.0
     pauses_per_min: float = 0.0
     pause_ms: float = 150.0
     cold_ms: float = 0.0
@@ -56,7 +62,7 @@ class ModelledCluster:
         self.now_ms += plan.rest_ms + 100
         ticks_per_slice = ceil(plan.measured_ms / SLICES / MAX_TICK_MS)
         tick_ms = plan.measured_ms / SLICES / ticks_per_slice
-        clients = min(plan.producers, self.processors) * self.per_producer
+        clients = min(min(plan.producers, self.processors) * self.per_producer, plan.producers * self.in_flight_rate)
         latencies, delays_ms, lags = Latencies(), list[float](), list[int]()
         elapsed_ms = backlog = written = lag = 0.0
         has_given_up = is_throttled = False
@@ -76,17 +82,24 @@ class ModelledCluster:
             if elapsed_ms > plan.warmup_ms or has_given_up:
                 latencies.add(delay_ms, max(round(due), 1))
                 delays_ms.append(delay_ms)
-                lags.append(round(lag))
+                lags.append(round(lag + plan.rate * self._unread_ms(elapsed_ms) / 1000))
         used = written / elapsed_ms * 1000 / self.per_producer
+        machine_busy = min(used / self.processors + self.other_load, 1.0)
+        end_to_end_ms = delay_ms + 2 * self.fetch_delay_ms + 1000 * lag / plan.rate
         return Measurement(
             latencies,
             0,
             delays_ms[::ticks_per_slice],
-            lags[::ticks_per_slice] if self.read_capacity else [],
+            lags if self.read_capacity else [],
             round(written),
             elapsed_ms,
             1000 * (written - lag) / elapsed_ms if self.read_capacity else None,
             has_given_up,
             is_throttled,
-            Evidence(used / self.processors, used / plan.producers, congested=0.0, at_brokers=1.0, round_trip_ms=0.2),
+            Evidence(machine_busy, used / plan.producers, congested=0.0, at_brokers=1.0, round_trip_ms=0.2),
+            Latencies([(round(1000 * end_to_end_ms), 1)]) if self.read_capacity else None,
         )
+
+    def _unread_ms(self, elapsed_ms: float) -> float:
+        """A response has the records that were there when its fetch began."""
+        return min(elapsed_ms, self.fetch_delay_ms + elapsed_ms % self.fetch_delay_ms) if self.fetch_delay_ms else 0.0

@@ -9,11 +9,13 @@ from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.commands.perf import render
 from kcli.commands.perf.max_rate.curve import draw_curve
 from kcli.commands.perf.max_rate.render import search_text
-from kcli.commands.perf.plan import compare_runs
+from kcli.commands.perf.plan import compare_runs, compare_searches
 from kcli.commands.perf.stored_results import MAX_TOOL, load_result
 from kcli.errors import Setup
-from kcli.perf.plot import draw
+from kcli.perf.plot import draw, stored_latencies
 from kcli.report import Report
+
+LATENCY_BARS = ("avg", "p50", "p90", "p95", "p99", "p999", "max")
 
 
 @click.command(cls=options.Tool, examples="kcli perf compare run1.json run2.json")
@@ -21,18 +23,14 @@ from kcli.report import Report
 @click.argument("second", metavar="FILE")
 @options.output
 def compare(first: str, second: str) -> Report:
-    """Compare two runs: show ratios, and whether the differences are larger than the noise."""
+    """Compare two runs or two searches: show ratios, and whether the differences are larger than the noise."""
     runs = [load_result(path) for path in (first, second)]
     if runs[0]["tool"] != runs[1]["tool"]:
         raise Setup(
             f"{first} is a result of {runs[0]['tool']}, {second} of {runs[1]['tool']}",
             "Only runs of the same tool can be compared.",
         )
-    if runs[0]["tool"] == MAX_TOOL:
-        raise Setup(
-            f"{first} and {second} are searches, not single runs", "Show each curve with 'kcli perf plot FILE'."
-        )
-    comparison = compare_runs(*runs)
+    comparison = compare_searches(*runs) if runs[0]["tool"] == MAX_TOOL else compare_runs(*runs)
     data = {
         "first": first,
         "second": second,
@@ -69,7 +67,11 @@ def plot(file: str, png: str | None) -> None:
     rates = [row["bytes"] / (1 << 20) / row["elapsed_ms"] * 1000 for row in run["series"] if row["elapsed_ms"]]
     seconds = run["elapsed_ms"] / 1000
     click.echo(render.plot(rates, f"{file}: MB/s over {render.number(seconds)} s", "MB/s"), nl=False)
+    if any(longest_ms := [row.get("max_ms", 0.0) for row in run["series"] if row["elapsed_ms"]]):
+        click.echo("\n" + render.plot(longest_ms, "The longest latency of each interval", "ms"), nl=False)
     latency = {name: value for name, value in run.get("latency_ms", {}).items() if value is not None}
     if latency:
-        click.echo()
-        click.echo(render.bars(latency, "Latency, ms"), nl=False)
+        if (histogram := stored_latencies(run, file)).records:
+            latency["p90"] = histogram.percentiles((0.9,))[0]
+        bars = {name: latency[name] for name in LATENCY_BARS if name in latency}
+        click.echo("\n" + render.bars(bars, "Latency, ms"), nl=False)

@@ -1,4 +1,4 @@
-"""Comparing two runs of a performance tool: ratios, and whether the differences are larger than the noise.
+"""Comparing two runs or two searches: ratios, and whether the differences are larger than the noise.
 
 The noise of a rate comes from the run's own intervals: it is twice the standard error of their mean. Latencies have no
 such series: they are called longer or shorter only if the ratio is larger than between two runs of the same kind.
@@ -7,6 +7,9 @@ such series: they are called longer or shorter only if the ratio is larger than 
 from collections.abc import Mapping, Sequence
 from math import sqrt
 from typing import Any, NamedTuple
+
+from kcli.commands.perf.max_rate.model import Cause, Outcome
+from kcli.commands.perf.max_rate.render import CAUSES, curve_rows, is_lower_bound
 
 RATES = {"records_per_s": "records/s", "mb_per_s": "MB/s"}
 LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": "99.9th", "max": "max"}
@@ -42,14 +45,60 @@ def compare_runs(first: Mapping[str, Any], second: Mapping[str, Any]) -> Compari
     noises = [_noise(run["series"]) for run in (first, second)]
     noise = sqrt(sum(value * value for value in noises if value is not None)) if None not in noises else None
     rows = [_rate(name, first.get(field), second.get(field), noise) for field, name in RATES.items()]
-    for field, measure in (("latency_ms", "latency"), ("corrected_latency_ms", "corrected latency")):
-        values_of = first.get(field), second.get(field)
-        if values_of[0] and values_of[1]:
-            for key, name in LATENCIES.items():
-                values = values_of[0].get(key), values_of[1].get(key)
-                ratio = _ratio(*values)
-                rows.append(ComparedMeasure(f"{measure} {name}, ms", *values, ratio, None, _latency_verdict(ratio)))
+    rows += _latency_rows(first, second, {"latency_ms": "latency", "corrected_latency_ms": "corrected latency"})
     return Comparison(tuple(rows), tuple(_differences(first, second)), tuple(_cautions(first, second, noises)))
+
+
+def compare_searches(first: Mapping[str, Any], second: Mapping[str, Any]) -> Comparison:
+    """Compare two results of perf max: their highest rates, the latencies at these, and both curves."""
+    margins = [margin for margin in map(_margin, (first, second)) if margin is not None]
+    noise = sum(margins) if len(margins) == 2 else None
+    highest = _rate("highest records/s", first["records_per_second"], second["records_per_second"], noise)
+    rows = [highest._replace(verdict="") if noise is None else highest]
+    rows += _latency_rows(first, second, {"latency_ms": "latency", "end_to_end_ms": "end to end"})
+    curves = [
+        {step["records_per_second"]: step for step in curve_rows(search) if not is_lower_bound(step)}
+        for search in (first, second)
+    ]
+    for rate in sorted({*curves[0], *curves[1]}):
+        steps = [curve.get(rate, {}) for curve in curves]
+        rows.append(_latency(f"99th at {rate:,}/s, ms", *(step.get("latency_ms", {}).get("p99") for step in steps)))
+    limits = [
+        (name, str(first.get(name, "-")), str(second.get(name, "-")))
+        for name in ("p99_limit_ms", "end_to_end_p99_limit_ms")
+        if first.get(name) != second.get(name)
+    ]
+    cautions = _machine_cautions(first, second)
+    for name, search in (("First", first), ("Second", second)):
+        cause = CAUSES.get(search["limited_by"], "It ended early.")
+        cautions.append(" ".join([f"{name} search: {cause}", *search["cautions"]]))
+    return Comparison(tuple(rows), (*limits, *_differences(first, second)), tuple(cautions))
+
+
+def _margin(search: Mapping[str, Any]) -> float | None:
+    """How far above its result a search has missed a rate, as a fraction; None without a result or a miss."""
+    rate = search["records_per_second"]
+    if not rate or search["limited_by"] in (Cause.NONE, None):
+        return None
+    missed_rates = [step["records_per_second"] for step in curve_rows(search) if step["outcome"] != Outcome.MET]
+    return min((missed / rate - 1 for missed in missed_rates if missed > rate), default=None)
+
+
+def _latency_rows(
+    first: Mapping[str, Any], second: Mapping[str, Any], measures: Mapping[str, str]
+) -> list[ComparedMeasure]:
+    """The rows for the latencies that both results have. `measures` has the name of each field."""
+    return [
+        _latency(f"{measure} {name}, ms", first[field].get(key), second[field].get(key))
+        for field, measure in measures.items()
+        if first.get(field) and second.get(field)
+        for key, name in LATENCIES.items()
+    ]
+
+
+def _latency(name: str, first: float | None, second: float | None) -> ComparedMeasure:
+    ratio = _ratio(first, second)
+    return ComparedMeasure(name, first, second, ratio, None, _latency_verdict(ratio))
 
 
 def _rate(name: str, first: float | None, second: float | None, noise: float | None) -> ComparedMeasure:
@@ -92,7 +141,7 @@ def _differences(first: Mapping[str, Any], second: Mapping[str, Any]) -> list[tu
     return differences
 
 
-def _cautions(first: Mapping[str, Any], second: Mapping[str, Any], noises: Sequence[float | None]) -> list[str]:
+def _machine_cautions(first: Mapping[str, Any], second: Mapping[str, Any]) -> list[str]:
     cautions = []
     speeds = [run["machine"]["crc32c_gb_per_s"] for run in (first, second)]
     if min(speeds) * (1 + MAX_SPEED_DIFFERENCE) < max(speeds):
@@ -102,6 +151,11 @@ def _cautions(first: Mapping[str, Any], second: Mapping[str, Any], noises: Seque
     loads = [run["machine"]["load"] / run["machine"]["cpus"] for run in (first, second)]
     if max(loads) > 1:
         cautions.append("A machine was overloaded: its load was higher than its number of processors.")
+    return cautions
+
+
+def _cautions(first: Mapping[str, Any], second: Mapping[str, Any], noises: Sequence[float | None]) -> list[str]:
+    cautions = _machine_cautions(first, second)
     if first.get("measured", "count") != second.get("measured", "count"):  # older results have only been counted
         cautions.append("One run created each record, the other one only counted them: their rates are not comparable.")
     if None in noises:

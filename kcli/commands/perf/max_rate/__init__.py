@@ -1,5 +1,6 @@
 """kcli perf max: the highest rate at which a cluster keeps a latency."""
 
+import secrets
 from math import inf
 from typing import NamedTuple
 
@@ -24,10 +25,11 @@ from kcli.commands.perf.max_rate.steps import StepRunner
 from kcli.commands.perf.max_rate.topic import PARTITIONS_PER_BROKER, SearchTopic
 from kcli.commands.perf.stored_results import MAX_TOOL
 from kcli.errors import Failure, Setup, Usage
-from kcli.perf import disk_check, json_results, limit_options, payloads, plot
+from kcli.perf import disk_check, json_results, limit_options, payloads, plot, record_options
 from kcli.perf.limit_options import DURATION, LATENCY, RATE, RATE_HELP
 from kcli.perf.limits import MISSED, Limits, Rate, format_amount, with_checks
 from kcli.perf.model import Latencies
+from kcli.perf.payloads import Payloads
 from kcli.perf.progress import ProgressBar
 from kcli.report import Report
 from kcli.text.units import count_of
@@ -35,6 +37,7 @@ from kcli.text.wrapping import wrap_sentence
 
 CLIENT_ID = "perf-producer-client"
 RECORD_BYTES = 1000
+HEADER_FRAME_BYTES = 4  # the lengths of its name and its value, at most
 MAX_PRODUCERS, MAX_GROUPS, MAX_PARTITIONS, MAX_REPLICAS = 64, 16, 10_000, 100
 # The search begins with the lower of these rates, in records and in bytes per second.
 FIRST_RECORDS, FIRST_BYTES = 1000, 10**6
@@ -44,6 +47,8 @@ QUOTA_WINDOWS, QUOTA_WINDOW_S = 11, 1
 EXAMPLES = """
     kcli perf max --p99 50ms
     kcli perf max --p99 50ms --groups 2 --record-size 1KB --partitions 24
+    kcli perf max --groups 1 --end-to-end-p99 100ms
+    kcli perf max --keys 1000 --payload-file payloads.txt --command-property compression.type=zstd
     kcli perf max --p99 20ms --max-rate 100MB/s --png curve.png
     kcli perf max --p99 50ms --min-rate 100000 --output json > max.json
 """
@@ -54,7 +59,17 @@ class MaxRequest(NamedTuple):
 
     p99: float
     groups: int
+    end_to_end_p99: float | None
     record_size: int
+    payload_file: str | None
+    payload_delimiter: str
+    keys: int
+    headers: int
+    header_size: int
+    record_key_range: int | None
+    key_distribution: str
+    transactional_id: str | None
+    transaction_duration_ms: int | None
     partitions: int | None
     replication_factor: int | None
     topic: str | None
@@ -68,6 +83,7 @@ class MaxRequest(NamedTuple):
 
 def check_options(given: Given) -> None:
     given.forbid("topic", "partitions", "replication-factor")
+    given.forbid("payload-file", "record-size")
 
 
 @click.command("max", cls=options.Tool, check=check_options, examples=EXAMPLES)
@@ -79,7 +95,12 @@ def check_options(given: Given) -> None:
     default=0,
     help="Read all records N times; a growing lag fails a step. Default: 0.",
 )
+@LATENCY.option("--end-to-end-p99", help="With --groups: the limit for the 99th percentile from sending to reading.")
 @click.option("--record-size", type=INT, metavar="BYTES", default=RECORD_BYTES, help=f"Default: {RECORD_BYTES}.")
+@record_options.payload_file
+@record_options.keys_and_headers
+@record_options.key_range
+@record_options.transactions
 @click.option("--partitions", type=INT, metavar="N", help=f"Default: {PARTITIONS_PER_BROKER} for each broker.")
 @click.option("--replication-factor", type=INT, metavar="N", help="Default: that of the brokers.")
 @click.option(
@@ -104,7 +125,11 @@ def command(connection: Connection, request: MaxRequest) -> Report:
     until its acknowledgement. The exit code is 2 if no rate meets the limit.
     """
     _check_values(request)
-    workload = _workload(connection, request)
+    values = _values(connection, request)
+    request = request._replace(record_size=max(round(values.mean or values.largest), 1))
+    if request.max_rate and request.max_rate.records_per_s(request.record_size) < 1:
+        raise Usage("--max-rate is less than one record per second.")
+    workload = _workload(connection, request, values)
     if request.png is not None:
         plot.check_possible(request.png)
     guard.approve_change(connection)
@@ -119,6 +144,7 @@ def command(connection: Connection, request: MaxRequest) -> Report:
             replication_factor=request.replication_factor,
         )
         _confirm_loss(topic)
+        topic.report_other_searches()
         with topic:
             runner = StepRunner(workload, topic, line)
             search = Search(_goal(admin, request, topic, runner.record_bytes), runner.measure, runner.report)
@@ -149,17 +175,50 @@ def _check_values(request: MaxRequest) -> None:
         raise Usage("--p99 should be greater than zero.")
     if request.topic == "":
         raise Usage("--topic names no topic.")
-    if request.max_rate and request.max_rate.records_per_s(request.record_size) < 1:
-        raise Usage("--max-rate is less than one record per second.")
+    if request.transaction_duration_ms is not None and request.transaction_duration_ms <= 0:
+        raise Usage("--transaction-duration-ms should be greater than zero.")
+    if request.end_to_end_p99 == 0:
+        raise Usage("--end-to-end-p99 should be greater than zero.")
+    if request.end_to_end_p99 and not request.groups:
+        raise Usage("--end-to-end-p99 needs consumers: add --groups 1.")
+    record_options.check_key_range(request)
+    record_options.check_keys_and_headers(request)
 
 
-def _workload(connection: Connection, request: MaxRequest) -> Workload:
+def _values(connection: Connection, request: MaxRequest) -> Payloads:
+    """The values of the records. Raises Failure."""
+    if request.payload_file is not None:
+        pieces = record_options.read_payload_file(request.payload_file, request.payload_delimiter)
+        return payloads.drawn_pieces(pieces, seed=0)
+    codec = ProducerSettings.of(connection.settings, transactions=True).codec
+    return payloads.random_letters(request.record_size, wide=codec != 0)
+
+
+def _workload(connection: Connection, request: MaxRequest, values: Payloads) -> Workload:
     """Check the client's settings. Raises Failure."""
-    producer = ProducerSettings.of(connection.settings)
+    settings = dict(connection.settings)
+    if request.transactional_id is not None:
+        settings["transactional.id"] = request.transactional_id
+    elif request.transaction_duration_ms is not None:
+        settings.setdefault("transactional.id", f"performance-producer-{secrets.token_hex(4)}")
+    producer = ProducerSettings.of(settings, transactions=True)
     if not producer.acks:
         raise Setup("With acks=0 no record is acknowledged, so there is no latency to measure", "Use acks=1 or all.")
-    values = payloads.random_letters(request.record_size, wide=producer.codec != 0)
-    return Workload(connection, producer, FetchSettings.of(connection.settings), values, request.groups)
+    values = record_options.with_keys(values, request)
+    headers = record_options.make_headers(request)
+    key_bytes = record_options.MAX_KEY_BYTES if values.keys else 0
+    header_bytes = sum(len(name) + len(value or b"") + HEADER_FRAME_BYTES for name, value in headers)
+    return Workload(
+        connection=connection,
+        producer=producer,
+        fetch=FetchSettings.of(connection.settings),
+        payloads=values,
+        headers=headers,
+        record_bytes=request.record_size + key_bytes + header_bytes,
+        transaction_ms=request.transaction_duration_ms or record_options.TRANSACTION_MS,
+        groups=request.groups,
+        limits_end_to_end=request.end_to_end_p99 is not None,
+    )
 
 
 def _confirm_loss(topic: SearchTopic) -> None:
@@ -186,6 +245,7 @@ def _goal(admin: Admin, request: MaxRequest, topic: SearchTopic, record_bytes: i
         quota_window_ms=1000 * windows * window_s,
         max_rate=request.max_rate.records_per_s(request.record_size) if request.max_rate else inf,
         max_records=inf if room_bytes is None else room_bytes / record_bytes,
+        end_to_end_ms=request.end_to_end_p99,
     )
 
 
@@ -197,6 +257,21 @@ def _introduction(request: MaxRequest, topic: SearchTopic, workload: Workload) -
         linger = f"Records wait up to {workload.producer.linger_ms} ms for their batch"
         return [text, f"{linger}. For so low a limit, add: --command-property linger.ms=0"]
     return [text]
+
+
+def _record_data(request: MaxRequest) -> dict[str, object]:
+    """The options for records and transactions that a search has used."""
+    data = {
+        "payload_file": request.payload_file,
+        "keys": request.keys,
+        "headers": request.headers,
+        "header_size": request.headers and request.header_size,
+        "record_key_range": request.record_key_range,
+        "key_distribution": request.record_key_range and request.key_distribution,
+        "transactional_id": request.transactional_id,
+        "transaction_duration_ms": request.transaction_duration_ms,
+    }
+    return {name: value for name, value in data.items() if value}
 
 
 def _report(
@@ -216,6 +291,7 @@ def _report(
             "groups": request.groups,
             "duration_ms": request.duration,
             "step_duration_ms": search.goal.step_ms,
+            **_record_data(request),
         },
         "client": json_results.settings(connection.settings),
     }

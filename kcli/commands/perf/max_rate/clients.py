@@ -1,5 +1,6 @@
 """The producers and consumers of a step. Each runs in a process of its own, and ends early at a signal."""
 
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from typing import NamedTuple
@@ -8,17 +9,19 @@ from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.pipeline.api_versions import LATEST
 from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
-from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch
+from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped
-from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
+from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.commands.perf.max_rate.model import StepPlan
-from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline
+from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline, add_end_to_end
 from kcli.commands.perf.max_rate.probes import ConnectionProbe, ProcessorProbe
 from kcli.errors import Failure
+from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
-from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK
+from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK, send_chunk
+from kcli_protocol.records.batch import APPEND_TIME
 
 LOOK_MS = 50.0
 # A producer that wakes up later by less than this has not paused.
@@ -31,25 +34,43 @@ WaitForStart = Callable[[], float]
 
 
 class Workload(NamedTuple):
-    """What is the same in all steps."""
+    """What is the same in all steps.
+
+    record_bytes       the average size of a record's key, value and headers
+    limits_end_to_end  whether the search cannot do without the end-to-end latency
+    """
 
     connection: Connection
     producer: ProducerSettings
     fetch: FetchSettings
     payloads: Payloads
+    headers: Headers
+    record_bytes: int
+    transaction_ms: float
     groups: int
+    limits_end_to_end: bool
 
 
 class _StepProducer:
     """Writes its part of a step's rate. A record that finds no room in the buffer waits, and its latency grows."""
 
-    def __init__(self, network: Network, workload: Workload, topic: str, plan: StepPlan) -> None:
+    def __init__(self, network: Network, workload: Workload, topic: str, plan: StepPlan, number: int) -> None:
         self._network, self._payloads, self._topic, self._plan = network, workload.payloads, topic, plan
-        self._producer = Producer(network, workload.producer, failed=self._on_failed, delivered=self._on_delivered)
+        self._headers = workload.headers
+        settings = workload.producer
+        self._is_transactional = settings.transactional_id is not None
+        if self._is_transactional:  # producers with the same id would fence each other
+            settings = settings._replace(transactional_id=f"{settings.transactional_id}-{number}")
+        self._transactions = PeriodicTransactions(
+            network, settings, workload.transaction_ms, failed=self._on_failed, delivered=self._on_delivered
+        )
+        self._producer = self._transactions.producer
         # Half of the buffer stays free, so that sending never blocks.
         self._room_bytes = workload.producer.buffer_memory // 2
         chunk_bytes = min(CHUNK_BYTES, self._room_bytes)
-        self._chunk = max(1, min(MAX_CHUNK, chunk_bytes // (self._payloads.largest + RECORD_OVERHEAD)))
+        self._chunk = max(
+            1, min(MAX_CHUNK, chunk_bytes // (max(self._payloads.largest, workload.record_bytes) + RECORD_OVERHEAD))
+        )
         leaders = network.topology.topics[topic].leaders
         self._partition_by_leader = {
             leader.node: partition for partition, leader in leaders.items() if leader.node >= 0
@@ -57,6 +78,7 @@ class _StepProducer:
         self._timeline = Timeline(plan)
         self._connections = ConnectionProbe()
         self._start_ms = 0.0
+        self._is_aborting = False
         self._pauses_ms: list[float] = []
 
     def run(self, wait_for_start: WaitForStart, stop: DeferredStop) -> ProducerReport:
@@ -72,6 +94,7 @@ class _StepProducer:
             with suppress(Stopped):
                 self._producer.flush(DRAIN_MS)
         self._timeline.close(stopped_ms, self._elapsed_ms())
+        self._end_transaction()
         return ProducerReport(
             self._timeline,
             written,
@@ -89,9 +112,29 @@ class _StepProducer:
 
     def _greet_leaders(self) -> None:
         """Send a record to each leader, so that connecting and logging in are not measured."""
+        self._transactions.before_send(self._network.now_ms())
         for partition in self._partition_by_leader.values():
-            self._producer.send(self._topic, None, self._payloads.values(0, 1)[0], partition=partition)
+            value = self._payloads.values(0, 1)[0]
+            key = self._payloads.keys(0, 1)[0] if self._payloads.keys else None
+            self._producer.send(self._topic, key, value, partition=partition)
         self._producer.flush(GREETING_MS)
+        if self._is_transactional:
+            self._transactions.finish()
+
+    def _end_transaction(self) -> None:
+        """Leave no transaction open, since it would block read_committed consumers. Raises Failure."""
+        self._producer.hold = None
+        if self._timeline.arrivals.records < self._timeline.planned:
+            self._is_aborting = True
+            self._transactions.abort()
+        elif self._is_transactional:
+            self._transactions.finish()
+
+    def _send_records(self, first: int, count: int) -> None:
+        values = self._payloads.values(first, count)
+        keys = self._payloads.keys(first, count) if self._payloads.keys else None
+        self._transactions.before_send(self._network.now_ms())
+        send_chunk(self._producer, self._topic, keys, values, self._headers, first)
 
     def _send(self) -> None:
         timeline, producer = self._timeline, self._producer
@@ -108,7 +151,7 @@ class _StepProducer:
             count = min(timeline.pace.due(elapsed_ms), timeline.planned, sent + self._chunk) - sent
             may_send = sent < timeline.planned and producer.held_bytes <= self._room_bytes
             if may_send and count > 0 and (count == self._chunk or elapsed_ms >= send_ms):
-                producer.send_values(self._topic, self._payloads.values(sent, count), mark=sent)
+                self._send_records(sent, count)
                 sent += count
                 send_ms = timeline.pace.next_ms(elapsed_ms, sent)
             else:
@@ -117,22 +160,34 @@ class _StepProducer:
                 pause_ms = self._elapsed_ms() - max(elapsed_ms + wait_ms, self._plan.warmup_ms)
                 if pause_ms >= MIN_PAUSE_MS:
                     self._pauses_ms.append(pause_ms)
+            self._transactions.after_send(self._network.now_ms())
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
+        if self._is_aborting:  # the timeline is closed
+            return
         elapsed_ms = self._elapsed_ms()
         for first, skipped, count in batch.marks:
             assert isinstance(first, int), "records are marked with the index of the first one of their chunk"
             self._timeline.acknowledge(first + skipped, count, elapsed_ms)
 
     def _on_failed(self, failed: FailedRecords) -> None:
+        if self._is_aborting:
+            return
         _, _, reason = failed.records[0]
         raise Failure(f"Records for {failed.topic} were not accepted: {reason}")
 
 
 def produce(
-    network: Network, workload: Workload, topic: str, plan: StepPlan, wait_for_start: WaitForStart, stop: DeferredStop
+    network: Network,
+    workload: Workload,
+    topic: str,
+    plan: StepPlan,
+    wait_for_start: WaitForStart,
+    stop: DeferredStop,
+    *,
+    number: int,
 ) -> ProducerReport:
-    return _StepProducer(network, workload, topic, plan).run(wait_for_start, stop)
+    return _StepProducer(network, workload, topic, plan, number).run(wait_for_start, stop)
 
 
 def consume(
@@ -154,9 +209,28 @@ def consume(
     keys = [(topic, index) for index in sorted(network.topology.topics[topic].leaders)[member :: plan.producers]]
     fetcher.assign({key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()})
     start_ms, processors = wait_for_start(), ProcessorProbe()
+    end_to_end = Latencies()
     with suppress(Stopped):
         while (remaining_ms := start_ms + plan.writing_ms - network.now_ms()) > 0 and not network.throttled:
             stop.check()
             batches, _ = fetcher.poll(remaining_ms)
-            arrivals.add(sum(batch.count for batch in batches), network.now_ms() - start_ms)
-    return ConsumerReport(group, arrivals, network.now_ms() - start_ms, network.throttled, processors.process_busy())
+            elapsed_ms = network.now_ms() - start_ms
+            arrivals.add(sum(batch.count for batch in batches), elapsed_ms)
+            read_ms = time.time_ns() / 1e6
+            for batch in batches:
+                if batch.head.attributes & APPEND_TIME:
+                    _check_append_time(workload, topic)
+                # Older timestamps are not from this step.
+                elif elapsed_ms >= plan.warmup_ms and read_ms - batch.head.base_timestamp <= elapsed_ms + 1:
+                    add_end_to_end(end_to_end, batch.head, read_ms)
+    elapsed_ms = network.now_ms() - start_ms
+    return ConsumerReport(group, arrivals, end_to_end, elapsed_ms, network.throttled, processors.process_busy())
+
+
+def _check_append_time(workload: Workload, topic: str) -> None:
+    """A broker's timestamp does not say when a record was sent. Raises Failure if the search needs that."""
+    if workload.limits_end_to_end:
+        raise Failure(
+            f"Topic {topic} has message.timestamp.type=LogAppendTime, so the end-to-end latency is unknown",
+            "Specify a --topic with CreateTime, or leave out --end-to-end-p99.",
+        )

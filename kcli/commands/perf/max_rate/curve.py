@@ -5,31 +5,50 @@ from kcli.commands.perf.max_rate.model import Outcome
 from kcli.perf import plot
 
 SIZE_INCHES = 9, 5
-PLAIN_NUMBER = "{x:,.10g}"
+TIMING_OPTIONS = ("duration_ms", "step_duration_ms")
+LOAD_CONFIGS = ("acks", "batch.size", "compression.type", "linger.ms")
+# The marker and the color of the steps that are not on the curve, by their remark.
+MARKERS = {
+    render.OK_BRIEFLY: ("o", "orange"),
+    render.OUTCOMES[Outcome.SLOW]: ("x", "red"),
+    render.OUTCOMES[Outcome.BEHIND]: ("v", "red"),
+    render.OUTCOMES[Outcome.LAGGING]: ("s", "red"),
+    render.OUTCOMES[Outcome.LATE]: ("D", "red"),
+    render.OUTCOMES[Outcome.THROTTLED]: ("^", "red"),
+}
 
 
 def draw_curve(result: render.Row, path: str) -> None:
-    """Write a PNG. Raises Setup: no library, no such folder."""
+    """Write a PNG. Its lines join only the rates that were met, up to the highest. Raises Setup."""
     figure = plot.new_figure(SIZE_INCHES)
     axes = figure.subplots()
     rows = [row for row in render.curve_rows(result) if row["latency_ms"]["p99"]]
-    rates = [row["records_per_second"] for row in rows]
-    for percentile in ("p99", "p50"):
-        axes.plot(rates, [row["latency_ms"][percentile] for row in rows], marker=".", label=percentile)
-    for outcome, marker in zip([name for name in Outcome if name is not Outcome.MET], "xvs^", strict=True):
-        points = [(row["records_per_second"], row["latency_ms"]["p99"]) for row in rows if row["outcome"] == outcome]
-        if points:
-            axes.scatter(
-                *zip(*points, strict=True), color="red", marker=marker, label=render.OUTCOMES[outcome], zorder=3
-            )
+    if met_rows := [row for row in rows if render.remark(row, result) not in MARKERS]:
+        rates = [row["records_per_second"] for row in met_rows]
+        for percentile in ("p99", "p50"):
+            axes.plot(rates, [row["latency_ms"][percentile] for row in met_rows], marker=".", label=percentile)
+        if any(end_to_end_ms := [render.end_to_end_p99(row) for row in met_rows]):
+            axes.plot(rates, end_to_end_ms, marker=".", color="purple", label="p99, end to end")
+    for remark, (marker, color) in MARKERS.items():
+        if marked_rows := [row for row in rows if render.remark(row, result) == remark]:
+            rates = [row["records_per_second"] for row in marked_rows]
+            latencies_ms = [row["latency_ms"]["p99"] for row in marked_rows]
+            axes.scatter(rates, latencies_ms, color=color, marker=marker, label=f"p99: {remark}", zorder=3)
     axes.axhline(result["p99_limit_ms"], color="gray", linestyle="--", label="limit")
+    if limit_ms := result.get("end_to_end_p99_limit_ms"):
+        axes.axhline(limit_ms, color="purple", linestyle="--", label="limit, end to end")
     if rate := result["records_per_second"]:
         axes.axvline(rate, color="green", linestyle=":", label=f"highest: {rate:,}")
-    axes.set(title="Latency over rate", xlabel="records/s", ylabel="latency, ms", xlim=(0, None))
-    axes.set_yscale("log", subs=(2, 5))
-    for axis in (axes.xaxis, axes.yaxis):
-        axis.set_major_formatter(PLAIN_NUMBER)
-    axes.yaxis.set_minor_formatter(PLAIN_NUMBER)
-    axes.grid(visible=True, alpha=0.3)
-    axes.legend()
+    figure.suptitle(f"Latency over throughput. {render.CAUSES.get(result['limited_by'], 'The search ended early.')}")
+    axes.set_title(_load_text(result), fontsize="small", wrap=True, parse_math=False)
+    axes.set(xlabel="records/s", xlim=(0, None))
+    axes.xaxis.set_major_formatter(plot.PLAIN_NUMBER)
+    plot.finish_latency_axes(axes)
     plot.save(figure, path)
+
+
+def _load_text(result: render.Row) -> str:
+    """The options and the producer configs that shape the load."""
+    options = {name: value for name, value in result["run"].items() if value and name not in TIMING_OPTIONS}
+    configs = {name: value for name, value in result["client"].items() if name in LOAD_CONFIGS}
+    return ", ".join(f"{name.replace('_', '-')}={value}" for name, value in (options | configs).items())

@@ -9,6 +9,8 @@ from kcli.perf.model import Latencies
 
 # The measured time of a step is cut into this many slices, which show whether it is in a steady state.
 SLICES = 20
+# The lag is sampled this many times: it is lowest just after a fetch, and a slice may be too long to show that.
+LAG_SAMPLES = 1000
 
 
 class Goal(NamedTuple):
@@ -18,6 +20,7 @@ class Goal(NamedTuple):
     confirm_ms       that of the step which confirms the result
     quota_window_ms  the time over which brokers average a rate for their quotas
     max_records      the most that one step may write, for the sake of the brokers' disks
+    end_to_end_ms    the limit for the 99th percentile of the end-to-end latency, if there is one
     """
 
     p99_ms: float
@@ -29,6 +32,7 @@ class Goal(NamedTuple):
     quota_window_ms: float
     max_rate: float = inf
     max_records: float = inf
+    end_to_end_ms: float | None = None
 
 
 class Phase(StrEnum):
@@ -86,9 +90,10 @@ class Measurement(NamedTuple):
     latencies   of the measured time; also of the warm-up if the step ended early
     unanswered  the records among them that were never acknowledged: each has the time that it had waited by then
     slices_ms   the average latency in each slice in which records were due
-    lags        how many records the slowest group was behind at the end of each slice; empty without consumers
+    lags        how many records the slowest group was behind, at even intervals; empty without consumers
     written     the records that were acknowledged in `elapsed_ms`
     read_per_s  the rate of the slowest group
+    end_to_end  its latencies from sending a record until reading it
     """
 
     latencies: Latencies
@@ -101,6 +106,12 @@ class Measurement(NamedTuple):
     has_given_up: bool = False
     is_throttled: bool = False
     evidence: Evidence = Evidence()
+    end_to_end: Latencies | None = None
+
+    @property
+    def end_to_end_p99_ms(self) -> float | None:
+        """None without consumers, or if a group has read nothing."""
+        return self.end_to_end.p99_ms if self.end_to_end else None
 
     @property
     def written_per_s(self) -> float:
@@ -117,6 +128,7 @@ class Outcome(StrEnum):
     SLOW = "slow"
     BEHIND = "behind"
     LAGGING = "lagging"
+    LATE = "late"
     THROTTLED = "throttled"
 
 

@@ -39,7 +39,7 @@ def measure(
 ) -> Measurement:
     """Run a step. Each group has a consumer for each producer. `on_progress` gets the elapsed ms. Raises Failure."""
     members = range(min(plan.producers, partitions))
-    clients: list[Client] = [produce] * plan.producers
+    clients: list[Client] = [partial(produce, number=number) for number in range(plan.producers)]
     clients += [partial(consume, group=group, member=member) for group in range(workload.groups) for member in members]
     children: dict[Pipe, BaseProcess] = {}
     # The first call imports a library, which would otherwise delay every client in the measured time.

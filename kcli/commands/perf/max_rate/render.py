@@ -20,12 +20,14 @@ BAR_WIDTH = 20
 UNANSWERED_SHARE = 0.01
 # A result below this share of the lowest rate that was missed is called uncertain.
 STEADY_SHARE = 0.85
+OK_BRIEFLY = "ok briefly"
 PHASES = {Phase.RAISE: "Raising", Phase.NARROW: "Narrowing", Phase.CONFIRM: "Confirming", Phase.RECHECK: "Rechecking"}
 OUTCOMES = {
     Outcome.MET: "ok",
     Outcome.SLOW: "too slow",
     Outcome.BEHIND: "fell behind",
     Outcome.LAGGING: "lag grew",
+    Outcome.LATE: "read too late",
     Outcome.THROTTLED: "throttled",
 }
 CAUSES = {
@@ -53,7 +55,21 @@ def step_data(step: Step) -> dict[str, Any]:
         "unanswered": measurement.unanswered,
         "latency_ms": json_results.latency_data(measurement.latencies),
         "evidence": {name: _rounded(value, 3) for name, value in measurement.evidence._asdict().items()},
+        **_end_to_end_data(step),
     }
+
+
+def _end_to_end_data(step: Step | None) -> dict[str, Any]:
+    """Nothing without consumers."""
+    if step is None or step.measurement.end_to_end is None:
+        return {}
+    return {"end_to_end_ms": json_results.latency_data(step.measurement.end_to_end)}
+
+
+def end_to_end_p99(row: Row) -> float | None:
+    """The 99th percentile of a step or of a whole result, in ms, if it is known."""
+    p99_ms: float | None = row.get("end_to_end_ms", {}).get("p99")
+    return p99_ms
 
 
 def _rounded(value: float | None, places: int) -> float | None:
@@ -74,6 +90,8 @@ def search_data(
         "confirmed_ms": result and round(result.plan.measured_ms, 3),
         "latency_ms": result and json_results.latency_data(result.measurement.latencies),
         "histogram": result and json_results.histogram(result.measurement.latencies),
+        **_end_to_end_data(result),
+        **({"end_to_end_p99_limit_ms": search.goal.end_to_end_ms} if search.goal.end_to_end_ms else {}),
         "unconfirmed_records_per_second": None if result else search.highest_met,
         "finished": search.is_finished,
         "limited_by": bottleneck and bottleneck.cause.value,
@@ -134,12 +152,13 @@ def step_line(step: Step) -> str:
     achieved = ""
     if step.outcome in (Outcome.BEHIND, Outcome.LAGGING):
         achieved = f" at {step.measurement.achieved_per_s:,.0f}/s"
-    return f"{plan_text(step.plan)}: {OUTCOMES[step.outcome]}{achieved}, p99 {_latency(row, 'p99')} ms"
+    end_to_end = "" if end_to_end_p99(row) is None else f", end to end {_end_to_end(row)} ms"
+    return f"{plan_text(step.plan)}: {OUTCOMES[step.outcome]}{achieved}, p99 {_latency(row, 'p99')} ms{end_to_end}"
 
 
 def search_text(result: Row, columns: int | None) -> str:
     """The curve of the latency over the rate, and the answer below it."""
-    sentences = [_answer(result)]
+    sentences = [_answer(result), *_end_to_end_answer(result)]
     if result["limited_by"]:
         sentences.append(f"{CAUSES[result['limited_by']]} {result['reason']}")
     lines = [line for sentence in (*sentences, *result["cautions"]) for line in wrap_sentence(sentence, columns)]
@@ -155,6 +174,8 @@ def _answer(result: Row) -> str:
             f"{format_duration(result['confirmed_ms'] / 1000)} with {count_of(result['producers'], 'producer')}, the "
             f"99th percentile was {result['latency_ms']['p99']:,.1f} ms, within {limit}."
         )
+    if end_to_end_limit_ms := result.get("end_to_end_p99_limit_ms"):
+        limit += f" ({format_amount(end_to_end_limit_ms, 'ms')} end to end)"
     rate = result["unconfirmed_records_per_second"]
     unconfirmed = f" A short step met it at {_rate(rate)}." if rate else ""
     if not result["finished"]:
@@ -162,6 +183,14 @@ def _answer(result: Row) -> str:
     if any(row["phase"] == Phase.CONFIRM for row in result["steps"]):
         return f"No rate meets {limit} for the 99th percentile in a longer run, although short steps did."
     return f"No rate meets {limit} for the 99th percentile."
+
+
+def _end_to_end_answer(result: Row) -> list[str]:
+    if end_to_end_p99(result) is None:
+        return []
+    limit_ms = result.get("end_to_end_p99_limit_ms")
+    limit = f", within the limit of {format_amount(limit_ms, 'ms')}" if limit_ms else ""
+    return [f"From end to end, it was {_end_to_end(result)} ms{limit}."]
 
 
 def curve_rows(result: Row) -> list[Row]:
@@ -173,27 +202,29 @@ def _curve(result: Row) -> str:
     rows, limit_ms = curve_rows(result), result["p99_limit_ms"]
     latencies_ms = [limit_ms, *(row["latency_ms"]["p99"] or limit_ms for row in rows)]
     scale = min(latencies_ms) / 2, max(latencies_ms)
+    has_consumers = any("end_to_end_ms" in row for row in rows)
     body = [
         (
             f"{row['records_per_second']:,}",
             str(row["producers"]),
             _latency(row, "p50"),
             _latency(row, "p99"),
+            *([_end_to_end(row)] if has_consumers else []),
             _bar(row["latency_ms"]["p99"], limit_ms, scale),
-            _remark(row, result),
+            remark(row, result),
         )
         for row in rows
     ]
-    headings = ("records/s", "producers", "p50 ms", "p99 ms", "p99, log scale", "")
-    return table_text(headings, body, right=range(4))
+    numbers = ("records/s", "producers", "p50 ms", "p99 ms", *(["e2e p99"] if has_consumers else []))
+    return table_text((*numbers, "p99, log scale", ""), body, right=range(len(numbers)))
 
 
-def _remark(row: Row, result: Row) -> str:
+def remark(row: Row, result: Row) -> str:
     highest = result["records_per_second"] or 0
     if row["records_per_second"] == highest:
         return "highest"
     if row["outcome"] == Outcome.MET and row["records_per_second"] > highest:
-        return "ok briefly"
+        return OK_BRIEFLY
     return OUTCOMES[row["outcome"]]
 
 
@@ -212,8 +243,17 @@ def _latency(row: Row, percentile: str) -> str:
     latency_ms = row["latency_ms"][percentile]
     if latency_ms is None:
         return "-"
-    is_lower_bound = row["unanswered"] > UNANSWERED_SHARE * row["records"]
-    return f"{'>' * is_lower_bound}{latency_ms:,.1f}"
+    return f"{'>' * is_lower_bound(row)}{latency_ms:,.1f}"
+
+
+def is_lower_bound(row: Row) -> bool:
+    """Whether the latencies of a step are only lower bounds."""
+    return bool(row["unanswered"] > UNANSWERED_SHARE * row["records"])
+
+
+def _end_to_end(row: Row) -> str:
+    p99_ms = end_to_end_p99(row)
+    return "-" if p99_ms is None else f"{p99_ms:,.1f}"
 
 
 def _rate(rate: int) -> str:

@@ -20,7 +20,7 @@ class StepRunner:
 
     def __init__(self, workload: Workload, topic: SearchTopic, line: ProgressBar) -> None:
         self._workload, self._topic, self._line = workload, topic, line
-        self.record_bytes = workload.payloads.largest + RECORD_FRAME_BYTES
+        self.record_bytes = workload.record_bytes + RECORD_FRAME_BYTES
 
     def measure(self, plan: StepPlan) -> Measurement:
         """Run a step. Raises Failure."""

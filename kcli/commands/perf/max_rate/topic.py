@@ -1,10 +1,11 @@
 """The topic of a search, and the room that it takes on the brokers' disks.
 
 Retention alone cannot keep a fast run small: brokers apply it only every five minutes. So the search replaces its own
-topic by an empty one between two steps, and no step may take more than half of the free space. The short retention
-empties a topic that a killed search has left behind.
+topic by an empty one between two steps, and no step may take more than half of the free space of any disk. The short
+retention empties a topic that a killed search has left behind.
 """
 
+import re
 import secrets
 import time
 from collections.abc import Callable
@@ -17,11 +18,12 @@ from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, Refused
-from kcli.perf.disk_check import free_space, topic_storage
+from kcli.perf.disk_check import describe_disks, topic_storage
 from kcli.text.units import format_size
 from kcli_protocol.errors import ErrorCode
 
 PREFIX = "perf-max-"
+OWN_NAME = re.compile(f"{PREFIX}[0-9a-f]{{8}}")
 PARTITIONS_PER_BROKER = 3
 SHORT_RETENTION = {"retention.ms": "60000"}
 PROMPT_DELETION = {
@@ -103,6 +105,13 @@ class SearchTopic:
                 command = suggestions.suggest_command("topics", "--delete", "--topic", name)
                 self._notice(f"Topic {name} could not be deleted. Delete it with: {command}")
 
+    def report_other_searches(self) -> None:
+        """List the topics of other searches, which may have been killed. Raises Failure."""
+        for topic in self._admin.list_topics():
+            if OWN_NAME.fullmatch(topic.name) and topic.name != self.name:
+                command = suggestions.suggest_command("topics", "--delete", "--topic", topic.name)
+                self._notice(f"Topic {topic.name} is from another search. If that has ended, delete it with: {command}")
+
     def would_lose_records(self) -> bool:
         """Whether the user's topic holds records that new ones push out, because its size is limited."""
         if self.is_own or all(storage.retention_bytes < 0 for storage in topic_storage(self._admin, [self.name])):
@@ -120,9 +129,17 @@ class SearchTopic:
         self.lost_brokers |= {broker.id for broker in former} - {broker.id for broker in self.brokers}
 
     def room_bytes(self) -> float | None:
-        """How much a step may write now, before replication; None if the brokers do not say."""
-        space = free_space(self._admin, self.brokers)
-        return None if space is None else space.bytes * DISK_SHARE / self.replication_factor
+        """How much a step may write now, before replication; None if the brokers do not say.
+
+        Keys may send all records to one partition, and the replicas of a new topic may be placed on any disk.
+        """
+        disks = describe_disks(self._admin, self.brokers, [self.name])
+        if not self.is_own:
+            disks = [disk for disk in disks if disk.replicas] or disks
+        return min(
+            (disk.free_bytes * DISK_SHARE / min(self.replication_factor, len(disk.brokers)) for disk in disks),
+            default=None,
+        )
 
     def make_room(self, size: float, on_wait: Callable[[], None]) -> None:
         """Prepare for a step that writes this many bytes. Raises Failure if they do not fit."""
@@ -139,7 +156,7 @@ class SearchTopic:
             if time.monotonic() >= self._freed_by_s:
                 raise Failure(
                     f"The next step would write {format_size(int(size * self.replication_factor))} with all replicas, "
-                    "which is more than half of the brokers' free disk space",
+                    "which could take more than half of the free space of a broker's disk",
                     "Free some space, or use a shorter --duration and --step-duration.",
                 )
             on_wait()

@@ -40,7 +40,7 @@ def test_a_histogram_with_fewer_digits_is_read_too() -> None:
 
 @pytest.mark.parametrize("counts", [EDGES, [(0, 1), (2, 1), (5, 1)], *map(measured, range(12))])
 def test_the_text_is_the_one_that_the_library_writes(counts: list[tuple[int, int]]) -> None:
-    histogram = HdrHistogram(1, max([2, *(value for value, _ in counts)]), hdr_histogram.DIGITS)
+    histogram = HdrHistogram(1, hdr_histogram.HIGHEST_VALUE, hdr_histogram.DIGITS)
     for value, count in counts:
         histogram.record_value(value, count)
     assert hdr_histogram.encoded(counts) == histogram.encode().decode()
@@ -54,3 +54,9 @@ def test_values_are_those_that_the_library_reads(lowest: int, digits: int) -> No
         histogram.record_value(value, 7)
     expected = [(histogram.get_lowest_equivalent_value(value), 7) for value in values]
     assert hdr_histogram.decoded(histogram.encode().decode()) == expected
+
+
+def test_the_library_adds_a_histogram_with_much_larger_values() -> None:
+    short, long = (HdrHistogram.decode(hdr_histogram.encoded([(us, 2)])) for us in (100, 60_000_000))
+    short.add(long)
+    assert (short.get_total_count(), round(short.get_max_value(), -5)) == (4, 60_000_000)

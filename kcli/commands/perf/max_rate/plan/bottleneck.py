@@ -19,7 +19,9 @@ SYMPTOMS = {
     Outcome.SLOW: "the brokers answered too slowly",
     Outcome.BEHIND: "the brokers did not keep up with the producers",
     Outcome.LAGGING: "the consumers did not get the records fast enough",
+    Outcome.LATE: "the consumers got the records too late",
 }
+ABOUT_CONSUMERS = (Outcome.LAGGING, Outcome.LATE)
 
 
 def find_bottleneck(missed: Step, steps: Sequence[Step], *, runs_here: bool, lacks_producers: bool) -> Bottleneck:
@@ -49,7 +51,8 @@ def _bottleneck(cause: Cause, rate: int, symptom: str) -> Bottleneck:
 def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple[Cause, str] | None:
     """The cause, if it may lie with this machine or its network."""
     evidence = missed.measurement.evidence
-    is_about_latency, p99_ms = missed.outcome is not Outcome.LAGGING, missed.measurement.latencies.p99_ms or 0.0
+    is_about_latency = missed.outcome not in ABOUT_CONSUMERS
+    p99_ms = missed.measurement.latencies.p99_ms or 0.0
     if evidence.process_busy >= BUSY_PROCESS:
         return Cause.PROCESSORS, f"one process of kcli needed {evidence.process_busy:.0%} of a processor"
     if (evidence.congested or 0) >= MOSTLY:
@@ -75,7 +78,7 @@ def _other_cause(missed: Step, runs_here: bool, lacks_producers: bool) -> tuple[
         return Cause.UNKNOWN, f"the limit was missed, but more than --producers {missed.plan.producers} may meet it"
     if runs_here and evidence.machine_busy is None:
         return Cause.UNKNOWN, f"{symptom}; this system does not say whether they lacked processors"
-    if not runs_here and missed.outcome is Outcome.LAGGING:
+    if not runs_here and missed.outcome in ABOUT_CONSUMERS:
         return Cause.UNKNOWN, f"{symptom}, because of the brokers or of the network"
     if not runs_here and (evidence.at_brokers or 0) < MOSTLY:
         return Cause.UNKNOWN, "the responses came too late, because of the brokers or of the network"

@@ -12,17 +12,27 @@ from kcli.commands.perf.max_rate.model import Measurement, Outcome, StepPlan
 MIN_GROWTH, NOISE_MS = 0.01, 50.0
 
 
-def judge(plan: StepPlan, measurement: Measurement, p99_limit_ms: float) -> Outcome:
+def judge(
+    plan: StepPlan, measurement: Measurement, p99_limit_ms: float, end_to_end_limit_ms: float | None = None
+) -> Outcome:
     if measurement.is_throttled:
         return Outcome.THROTTLED
     if measurement.has_given_up or _keeps_growing(measurement.slices_ms, plan.measured_ms):
         return Outcome.BEHIND
-    # At a low rate, one record on its way would look like a long delay.
-    lags_ms = [1000 * max(lag - 1, 0) / plan.rate for lag in measurement.lags]
-    if _keeps_growing(lags_ms, plan.measured_ms):
+    # At a low rate, a record or two on their way would look like a long delay.
+    record_ms = 1000 / plan.rate
+    lags_ms = [max(lag, 0) * record_ms for lag in measurement.lags]
+    if _keeps_growing(lags_ms, plan.measured_ms, max(NOISE_MS, 2 * record_ms)):
         return Outcome.LAGGING
-    p99_ms = measurement.latencies.p99_ms
-    return Outcome.MET if p99_ms is not None and p99_ms <= p99_limit_ms else Outcome.SLOW
+    if not _is_within(measurement.latencies.p99_ms, p99_limit_ms):
+        return Outcome.SLOW
+    if end_to_end_limit_ms is not None and not _is_within(measurement.end_to_end_p99_ms, end_to_end_limit_ms):
+        return Outcome.LATE
+    return Outcome.MET
+
+
+def _is_within(latency_ms: float | None, limit_ms: float) -> bool:
+    return latency_ms is not None and latency_ms <= limit_ms
 
 
 def is_clear_miss(measurement: Measurement, p99_limit_ms: float) -> bool:
@@ -30,7 +40,7 @@ def is_clear_miss(measurement: Measurement, p99_limit_ms: float) -> bool:
     return measurement.has_given_up or measurement.latencies.percentiles((0.5,))[0] > p99_limit_ms
 
 
-def _keeps_growing(delays_ms: Sequence[float], measured_ms: float) -> bool:
+def _keeps_growing(delays_ms: Sequence[float], measured_ms: float, noise_ms: float = NOISE_MS) -> bool:
     """Whether the shortest delay has risen from the first quarter of a step to the last, and not only at its end.
 
     A pause from which a step recovers does not change the shortest delays.
@@ -39,5 +49,5 @@ def _keeps_growing(delays_ms: Sequence[float], measured_ms: float) -> bool:
     if not count:
         return False
     first_ms, third_ms, last_ms = min(delays_ms[:count]), min(delays_ms[-2 * count : -count]), min(delays_ms[-count:])
-    least_ms = max(MIN_GROWTH * measured_ms * 3 / 4, NOISE_MS)
+    least_ms = max(MIN_GROWTH * measured_ms * 3 / 4, noise_ms)
     return last_ms - first_ms > least_ms and third_ms - first_ms > least_ms / 2

@@ -4,8 +4,10 @@ Noise     A miss that a short disturbance could explain counts only if the step 
           fails the confirmation, and then lower rates are confirmed.
 Warm-up   Brokers on a JVM need minutes to reach their speed. So a rate well above the result is tried once more at
           the end; if it is met now, the search goes on from there.
-Clients   If a step falls behind while this machine has processors to spare, it is repeated with twice the producers,
-          as long as that helps.
+Clients   If a step falls behind while this machine has processors to spare, or hardly uses them, it is repeated with
+          twice the producers, as long as that helps.
+Lag       A constant lag builds up at first, and rises between two fetches. In a short step that looks like growth. So
+          the first step whose lag grows is repeated for longer; if that helps, all steps outlast the consumers' delay.
 Quotas    Brokers compare a quota with the average over a window, 11 seconds by default. So a short step passes far
           above the quota, and a step after a burst is throttled far below it. Once a step is throttled, earlier passes
           no longer count, every step outlasts the window, and a miss is followed by a rest of that length.
@@ -37,6 +39,12 @@ RECHECKED = 1.2
 WORTHWHILE = 1.1
 # A producer that uses this share of a processor may be the cause of long latencies.
 LOADED_PROCESS = 0.7
+# A client that uses less than this share of a processor waits for the brokers, even on a busy machine.
+WAITING_PROCESS = 0.25
+# A step whose lag grows is repeated this many times as long; while no rate is met, until it has the given length.
+STRETCH, LONG_STEP_MS = 4, 60_000.0
+# A step shows a constant lag if it is this many times as long as the end-to-end latency: each quarter needs a fetch.
+DELAYS_PER_STEP = 5
 WARMUP_SHARE = 0.25
 MIN_OVERDUE_MS = 1000.0
 # As shares of a quota's window: how long brokers remember a burst, and how much of the quota a burst may use at once.
@@ -63,6 +71,8 @@ class Search:
         self._met_rates: list[int] = []
         self._has_quota = False
         self._ceiling: float | None = None
+        self._step_ms = goal.step_ms
+        self._has_tried_longer_steps = False
 
     @property
     def highest_met(self) -> int | None:
@@ -86,7 +96,7 @@ class Search:
         first_rate, cuts = rate, iter(CUTS)
         while rate and rate > (self.confirmed.plan.rate if self.confirmed else 0):
             had_quota = self._has_quota
-            step = self._run_step(Phase.CONFIRM, rate, self._producers)
+            step = self._outlast_lag(self._run_step(Phase.CONFIRM, rate, self._producers))
             self._note(step)
             if step.is_met:
                 self.confirmed = step
@@ -140,7 +150,7 @@ class Search:
     def _try_rate(self, rate: int) -> Step:
         """The step that decides about a rate."""
         phase = Phase.NARROW if self.missed else Phase.RAISE
-        step = self._run_step(phase, rate, self._producers)
+        step = self._outlast_lag(self._run_step(phase, rate, self._producers))
         while not self._has_enough_producers and _may_need_producers(step):
             if self._producers >= self.goal.max_producers:
                 self.lacks_producers = True
@@ -157,12 +167,29 @@ class Search:
         # The first miss ends the rise for good, so it is repeated however clear it is.
         if self.missed and is_clear_miss(step.measurement, self.goal.p99_ms):
             return step
-        return self._run_step(phase, rate, self._producers)
+        return self._outlast_lag(self._run_step(phase, rate, self._producers))
+
+    def _outlast_lag(self, step: Step) -> Step:
+        """The step itself, or a longer one if it is the first whose lag has grown."""
+        if step.outcome is not Outcome.LAGGING or self._has_tried_longer_steps:
+            return step
+        self._has_tried_longer_steps = True
+        while step.outcome is Outcome.LAGGING:
+            self._step_ms *= STRETCH
+            step = self._run_step(step.plan.phase, step.plan.rate, step.plan.producers)
+            if self.highest_met is not None or self._step_ms >= LONG_STEP_MS:
+                break
+        delay_ms = step.measurement.end_to_end_p99_ms
+        if step.outcome is Outcome.LAGGING:
+            self._step_ms = self.goal.step_ms
+        elif delay_ms is not None:
+            self._step_ms = min(self._step_ms, max(DELAYS_PER_STEP * delay_ms, self.goal.step_ms))
+        return step
 
     def _run_step(self, phase: Phase, rate: int, producers: int) -> Step:
         plan = self._plan(phase, rate, producers)
         measurement = self._measure(plan)
-        step = Step(plan, measurement, judge(plan, measurement, self.goal.p99_ms))
+        step = Step(plan, measurement, judge(plan, measurement, self.goal.p99_ms, self.goal.end_to_end_ms))
         self.steps.append(step)
         self._on_step(step)
         if step.outcome is Outcome.THROTTLED and not self._has_quota:
@@ -174,13 +201,15 @@ class Search:
 
     def _plan(self, phase: Phase, rate: int, producers: int) -> StepPlan:
         goal, rest_ms = self.goal, 0.0
-        warmup_ms = goal.step_ms * WARMUP_SHARE
-        measured_ms = goal.confirm_ms if phase is Phase.CONFIRM else goal.step_ms
+        fitting_ms = 1000 * goal.max_records / rate
+        step_ms = min(self._step_ms, max(fitting_ms / (1 + WARMUP_SHARE), goal.step_ms))
+        warmup_ms = step_ms * WARMUP_SHARE
+        measured_ms = max(goal.confirm_ms, step_ms) if phase is Phase.CONFIRM else step_ms
         if self._has_quota:
             memory_ms = goal.quota_window_ms * QUOTA_MEMORY
             measured_ms = max(measured_ms, memory_ms - warmup_ms)
             rest_ms = 0.0 if self.steps[-1].is_met else memory_ms
-        measured_ms = min(measured_ms, max(1000 * goal.max_records / rate - warmup_ms, goal.step_ms))
+        measured_ms = min(measured_ms, max(fitting_ms - warmup_ms, step_ms))
         patience_ms = goal.p99_ms + max(goal.p99_ms, MIN_OVERDUE_MS)
         return StepPlan(phase, rate, producers, rest_ms, warmup_ms, measured_ms, patience_ms)
 
@@ -188,6 +217,7 @@ class Search:
 def _may_need_producers(step: Step) -> bool:
     """One producer is limited by its processor, and by the requests that it may have in flight."""
     evidence = step.measurement.evidence
-    if step.outcome in (Outcome.MET, Outcome.THROTTLED) or (evidence.machine_busy or 0) >= BUSY_MACHINE:
+    lacks_processors = (evidence.machine_busy or 0) >= BUSY_MACHINE and evidence.process_busy >= WAITING_PROCESS
+    if step.outcome in (Outcome.MET, Outcome.THROTTLED) or lacks_processors:
         return False
-    return step.outcome is not Outcome.SLOW or evidence.process_busy >= LOADED_PROCESS
+    return step.outcome not in (Outcome.SLOW, Outcome.LATE) or evidence.process_busy >= LOADED_PROCESS

@@ -4,24 +4,30 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Sequence
 from itertools import accumulate, pairwise
-from math import ceil
+from math import ceil, inf
 from typing import NamedTuple
 
-from kcli.commands.perf.max_rate.model import SLICES, Evidence, Measurement, StepPlan
+from kcli.commands.perf.max_rate.model import LAG_SAMPLES, SLICES, Evidence, Measurement, StepPlan
 from kcli.perf.model import Latencies
 from kcli.perf.plan import Pace
+from kcli_protocol.records.batch import Header
 
 # The places of a look at a connection that has requests in flight.
 CONGESTED, ON_THE_WAY, AT_BROKER = "congested", "on the way", "at the broker"
 
 
+def _ends_ms(plan: StepPlan, parts: int) -> list[float]:
+    """The end of the warm-up, and those of equal parts of the measured time."""
+    return [plan.warmup_ms + plan.measured_ms * index / parts for index in range(parts + 1)]
+
+
 class Arrivals:
-    """How many records were acknowledged or read in the warm-up, and in each slice."""
+    """How many records were acknowledged or read in the warm-up, and between two samples of the lag."""
 
     def __init__(self, plan: StepPlan) -> None:
-        self.ends_ms = [plan.warmup_ms + plan.measured_ms * index / SLICES for index in range(SLICES + 1)]
+        self.ends_ms = _ends_ms(plan, LAG_SAMPLES)
         # The last place is for records that arrive after the step's time.
-        self._counts = [0] * (SLICES + 2)
+        self._counts = [0] * (LAG_SAMPLES + 2)
         self.records = 0
 
     def add(self, count: int, elapsed_ms: float) -> None:
@@ -29,7 +35,7 @@ class Arrivals:
         self.records += count
 
     def totals(self) -> list[int]:
-        """The records so far at the end of each slice."""
+        """The records so far at each sample."""
         return [*accumulate(self._counts)][1:-1]
 
 
@@ -39,7 +45,7 @@ class Timeline:
     def __init__(self, plan: StepPlan) -> None:
         self.pace = Pace(plan.rate / plan.producers)
         self.arrivals = Arrivals(plan)
-        self._firsts = [0, *(ceil(self.pace.target * end_ms / 1000) for end_ms in self.arrivals.ends_ms)]
+        self._firsts = [0, *(ceil(self.pace.target * end_ms / 1000) for end_ms in _ends_ms(plan, SLICES))]
         self._gap_ms = self.pace.moment_ms(1)
         self.planned = self._firsts[-1]
         self.latencies = [Latencies() for _ in range(SLICES + 1)]
@@ -98,9 +104,19 @@ class ProducerReport(NamedTuple):
 class ConsumerReport(NamedTuple):
     group: int
     arrivals: Arrivals
+    end_to_end: Latencies
     elapsed_ms: float
     is_throttled: bool = False
     process_busy: float = 0.0
+
+
+def add_end_to_end(latencies: Latencies, batch: Header, read_ms: float) -> None:
+    """Count the records of a batch that was read at this wall-clock time, as if they were sent at an even pace."""
+    span_ms = batch.max_timestamp - batch.base_timestamp
+    if span_ms > 0 and batch.count > 1:
+        latencies.add_paced(read_ms - batch.base_timestamp, span_ms / (batch.count - 1), batch.count)
+    else:
+        latencies.add(read_ms - batch.base_timestamp, batch.count)
 
 
 def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[ConsumerReport]) -> Measurement:
@@ -113,6 +129,7 @@ def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[Consum
     written = _sums([producer.timeline.arrivals for producer in producers])
     read_by_group = [_sums([member.arrivals for member in members]) for members in groups]
     read_rates = [sum(1000 * row.arrivals.records / max(row.elapsed_ms, 1.0) for row in members) for members in groups]
+    end_to_end = [_joined([member.end_to_end for member in members]) for members in groups]
     is_throttled = any(row.is_throttled for row in producers) or any(row.is_throttled for row in consumers)
     return Measurement(
         latencies,
@@ -125,6 +142,7 @@ def join_reports(producers: Sequence[ProducerReport], consumers: Sequence[Consum
         has_given_up=not is_complete,
         is_throttled=is_throttled,
         evidence=_evidence(producers, consumers, latencies.p99_ms or 0.0),
+        end_to_end=max(end_to_end, key=lambda group: inf if group.p99_ms is None else group.p99_ms, default=None),
     )
 
 

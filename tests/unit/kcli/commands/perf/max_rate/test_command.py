@@ -35,6 +35,23 @@ def test_a_search_confirms_its_rate_and_removes_its_topic(broker: Node, tmp_path
     (tmp_path / "max.json").write_bytes(done.stdout)
     out, err, code = run(["perf", "plot", str(tmp_path / "max.json")], None, tmp_path)
     assert (out.startswith("records/s"), "\nThe highest rate is " in out, err, code) == (True, True, "", 0)
+    out, err, code = run(["perf", "compare", *[str(tmp_path / "max.json")] * 2], None, tmp_path)
+    assert (out.splitlines()[1].startswith("highest records/s"), err, code) == (True, "", 0)
+
+
+def test_a_search_writes_keys_headers_and_payloads_in_transactions(broker: Node, tmp_path: Path) -> None:
+    place = ("--topic", "keyed-by-perf-max", "--bootstrap-server", broker.bootstrap)
+    kcli("topics", "--create", "--partitions", "2", "--config", "cleanup.policy=compact", *place)
+    (tmp_path / "payloads.txt").write_text("red\ngreen\n")
+    records = ("--keys", "2", "--headers", "1", "--header-size", "2", "--payload-file", str(tmp_path / "payloads.txt"))
+    producer = ("--transaction-duration-ms", "1000", "--command-property", "compression.type=zstd")
+    done = kcli("perf", "max", *BRIEF, *records, *producer, *place, "--output", "json")
+    assert (done.returncode, json.loads(done.stdout)["bytes_per_second"]) == (0, 400), done.stderr
+    fields = ("--formatter-property", "print.key=true", "--formatter-property", "print.headers=true")
+    reading = ("--from-beginning", "--max-messages", "12", "--isolation-level", "read_committed")
+    lines = kcli("console-consumer", *place, *fields, *reading).stdout.decode().splitlines()
+    headers, keys, values = map(set, zip(*(line.split("\t") for line in lines), strict=True))
+    assert ("header-0:hh" in headers, keys, values) == (True, {"key-0000000", "key-0000001"}, {"red", "green"})
 
 
 def test_the_topic_is_removed_after_an_error(broker: Node) -> None:
@@ -77,6 +94,11 @@ def test_a_given_topic_keeps_its_records(broker: Node) -> None:
     [
         ("--p99 fast", "--p99: 'fast' is not a latency, such as 50ms or 2s."),
         ("--max-p99 0", "--p99 should be greater than zero."),
+        ("--end-to-end-p99 1s", "--end-to-end-p99 needs consumers: add --groups 1."),
+        (
+            "--keys 5 --record-key-range 5 --key-distribution range",
+            "--keys and --record-key-range cannot be specified together.",
+        ),
         ("--groups 17", "--groups is a number from 0 to 16."),
         ("--max-rate 500B/s", "--max-rate is less than one record per second."),
         ("--topic t --partitions 3", 'Option "[topic]" can\'t be used with option "[partitions]"'),

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from kcli.commands.perf.max_rate import render
+from kcli.commands.perf.plan import compare_searches
 from tests.support.modelled_cluster import ModelledCluster
 
 MINUTE_MS = 60_000
@@ -143,3 +144,58 @@ def test_the_curve_has_a_row_for_each_rate() -> None:
         "The limit was the cluster. At 3,090 records/s, the brokers did not keep up with",
         "the producers.",
     ]
+
+
+@pytest.mark.parametrize("fetch_delay_ms", [300, 1500, 2000, 3000, 7000])
+def test_a_constant_lag_is_not_a_growing_lag(fetch_delay_ms: int) -> None:
+    result = result_of(ModelledCluster(100_000, read_capacity=20_000, fetch_delay_ms=fetch_delay_ms), max_rate=500)
+    assert (result["records_per_second"], result["limited_by"]) == (500, "none")
+
+
+def test_a_growing_lag_is_found_behind_a_constant_one() -> None:
+    result = result_of(ModelledCluster(100_000, read_capacity=5000, fetch_delay_ms=2000))
+    assert 4700 <= result["records_per_second"] <= 5150
+
+
+def test_longer_steps_fit_on_the_disks() -> None:
+    search = ModelledCluster(100_000, read_capacity=5000, fetch_delay_ms=7000).search(max_records=15_000)
+    assert max(step.plan.records for step in search.steps) == pytest.approx(15_000)
+
+
+def test_the_end_to_end_latency_is_shown_and_can_be_limited() -> None:
+    cluster = ModelledCluster(100_000, read_capacity=20_000, fetch_delay_ms=100)
+    met = render.search_text(result_of(cluster, max_rate=500, end_to_end_ms=300), None)
+    assert "\nFrom end to end, it was 205.0 ms, within the limit of 300 ms.\n" in met
+    missed = result_of(cluster, end_to_end_ms=150)
+    assert {step["outcome"] for step in missed["steps"]} == {"late"}
+    assert "\nNo rate meets the limit of 50 ms (150 ms end to end) for" in render.search_text(missed, None)
+
+
+def test_producers_that_only_wait_are_added_on_a_busy_machine() -> None:
+    result = result_of(ModelledCluster(6000, in_flight_rate=1600, per_producer=30_000, other_load=1.0))
+    assert (result["producers"], result["records_per_second"] >= 5600) == (4, True)
+
+
+def stored_result(capacity: int, **changes: float) -> dict[str, Any]:
+    machine = {"crc32c_gb_per_s": 10.0, "load": 0.1, "cpus": 2}
+    return result_of(ModelledCluster(capacity), **changes) | {
+        "machine": machine,
+        "run": {},
+        "client": {},
+        "versions": {},
+    }
+
+
+@pytest.mark.parametrize(("capacity", "verdict"), [(24_000, "faster"), (12_200, "within the noise"), (6000, "slower")])
+def test_two_searches_are_compared_by_their_rates_and_curves(capacity: int, verdict: str) -> None:
+    comparison = compare_searches(stored_result(12_000), stored_result(capacity, p99_ms=60))
+    rows = {row.what: row for row in comparison.rows}
+    assert rows["highest records/s"].verdict == verdict
+    assert rows["highest records/s"].ratio == pytest.approx(capacity / 12_000, rel=0.06)
+    assert rows["99th at 2,000/s, ms"][1:4] == (5.0, 5.0, 1.0)
+    assert comparison.differences == (("p99_limit_ms", "50", "60"),)
+
+
+@pytest.mark.parametrize("changes", [{"max_rate": 1000}, {"p99_ms": 1}], ids=["bounded", "no result"])
+def test_a_search_that_has_found_no_ceiling_gets_no_verdict(changes: dict[str, float]) -> None:
+    assert compare_searches(stored_result(12_000), stored_result(12_000, **changes)).rows[0].verdict == ""

@@ -5,8 +5,16 @@ import pytest
 from kcli.commands.perf.max_rate.model import Cause, Evidence, Measurement, Outcome, Phase, Step, StepPlan
 from kcli.commands.perf.max_rate.plan.bottleneck import find_bottleneck
 from kcli.commands.perf.max_rate.plan.judging import judge
-from kcli.commands.perf.max_rate.plan.timeline import Arrivals, ConsumerReport, ProducerReport, Timeline, join_reports
+from kcli.commands.perf.max_rate.plan.timeline import (
+    Arrivals,
+    ConsumerReport,
+    ProducerReport,
+    Timeline,
+    add_end_to_end,
+    join_reports,
+)
 from kcli.perf.model import Latencies
+from kcli_protocol.records import batch, build
 
 # A record is due every 10 ms: 100 in the warm-up, and 20 in each slice.
 PLAN = StepPlan(Phase.RAISE, 100, 1, rest_ms=0, warmup_ms=1000, measured_ms=4000, patience_ms=1050)
@@ -25,7 +33,7 @@ def consumer(group: int, gap_ms: float) -> ConsumerReport:
     arrivals = Arrivals(PLAN)
     for index in range(int(5000 / gap_ms)):
         arrivals.add(1, 8 + index * gap_ms)
-    return ConsumerReport(group, arrivals, 5000)
+    return ConsumerReport(group, arrivals, Latencies([(round(800 * gap_ms), 100)]), 5000)
 
 
 @pytest.mark.parametrize(
@@ -55,6 +63,36 @@ def test_the_slowest_group_decides_about_the_lag() -> None:
     assert (judge(PLAN, keeping_up, 50), keeping_up.lags[-1], keeping_up.read_per_s) == (Outcome.MET, 0, 100)
     lagging = join_reports([producer([5] * 500)], [consumer(0, 10), consumer(1, 12.5)])
     assert (judge(PLAN, lagging, 50), lagging.lags[-1], lagging.read_per_s) == (Outcome.LAGGING, 100, 80)
+
+
+@pytest.mark.parametrize("delay_ms", [130, 390, 610, 790, 950])
+def test_a_constant_lag_that_rises_between_fetches_does_not_grow(delay_ms: int) -> None:
+    arrivals = Arrivals(PLAN)
+    for fetch in range(2, 5000 // delay_ms + 1):
+        arrivals.add(delay_ms // 10, fetch * delay_ms)
+    measurement = join_reports([producer([5] * 500)], [ConsumerReport(0, arrivals, Latencies(), 5000)])
+    assert judge(PLAN, measurement, 50) is Outcome.MET
+
+
+def test_the_slowest_group_decides_about_the_end_to_end_latency() -> None:
+    late = consumer(1, 10)._replace(end_to_end=Latencies([(90_000, 100)]))
+    measurement = join_reports([producer([5] * 500)], [consumer(0, 10), late])
+    assert [judge(PLAN, measurement, 50, limit_ms) for limit_ms in (None, 90, 89)] == ["met", "met", "late"]
+
+
+def test_an_unknown_end_to_end_latency_meets_no_limit() -> None:
+    unknown = consumer(1, 10)._replace(end_to_end=Latencies())
+    assert judge(PLAN, join_reports([producer([5] * 500)], [consumer(0, 10), unknown]), 50, 1000) is Outcome.LATE
+
+
+@pytest.mark.parametrize(
+    ("timestamps", "counts"), [((100, 102, 104), {10_000: 1, 8000: 1, 6000: 1}), ((100, 100), {10_000: 2})]
+)
+def test_end_to_end_latencies_count_from_the_timestamps(timestamps: tuple[int, ...], counts: dict[int, int]) -> None:
+    head = batch.header(build.build([batch.Record(0, timestamp, None, b"v") for timestamp in timestamps]))
+    latencies = Latencies()
+    add_end_to_end(latencies, head, read_ms=110)
+    assert latencies.counts == counts
 
 
 def test_the_records_of_one_response_count_from_when_each_was_due() -> None:
