@@ -63,7 +63,7 @@ LATENCY = Quantity("DURATION", _latency_ms, "a latency, such as 50ms or 2s")
 RATE = Quantity("RATE", _rate, "a rate above zero, such as 20000 (records per second) or 20MB/s")
 
 min_rate = RATE.option(
-    "--min-rate", help=f"Exit with {MISSED} if the rate is lower: {RATE_HELP}. Kafka's MB/sec are MiB/s here."
+    "--min-rate", help=f"Exit with {MISSED} if the rate is lower: {RATE_HELP}. The MB/sec of Kafka's tools are MiB/s."
 )
 
 

@@ -95,7 +95,7 @@ def check_options(given: Given) -> None:
     default=0,
     help="Read all records N times; a growing lag fails a step. Default: 0.",
 )
-@LATENCY.option("--end-to-end-p99", help="With --groups: the limit for the 99th percentile from sending to reading.")
+@LATENCY.option("--end-to-end-p99", help="With --groups: the limit for the 99th percentile until a record is read.")
 @click.option("--record-size", type=INT, metavar="BYTES", default=RECORD_BYTES, help=f"Default: {RECORD_BYTES}.")
 @record_options.payload_file
 @record_options.keys_and_headers

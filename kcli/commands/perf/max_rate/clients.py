@@ -62,7 +62,12 @@ class _StepProducer:
         if self._is_transactional:  # producers with the same id would fence each other
             settings = settings._replace(transactional_id=f"{settings.transactional_id}-{number}")
         self._transactions = PeriodicTransactions(
-            network, settings, workload.transaction_ms, failed=self._on_failed, delivered=self._on_delivered
+            network,
+            settings,
+            workload.transaction_ms,
+            failed=self._on_failed,
+            delivered=self._on_delivered,
+            timestamp_ms=lambda: self._timestamp_ms,
         )
         self._producer = self._transactions.producer
         # Half of the buffer stays free, so that sending never blocks.
@@ -78,6 +83,7 @@ class _StepProducer:
         self._timeline = Timeline(plan)
         self._connections = ConnectionProbe()
         self._start_ms = 0.0
+        self._timestamp_ms = int(_wall_clock_ms())
         self._is_aborting = False
         self._pauses_ms: list[float] = []
 
@@ -86,15 +92,17 @@ class _StepProducer:
         self._greet_leaders()
         self._start_ms, processors = wait_for_start(), ProcessorProbe()
         self._producer.hold = stop
+        is_complete = False
         with suppress(Stopped):
             self._send()
+            is_complete = self._timeline.arrivals.records == self._timeline.planned
         stopped_ms, written = self._elapsed_ms(), self._timeline.arrivals.records
         process_busy, machine_busy = processors.process_busy(), processors.machine_busy()
         if not self._network.throttled:
             with suppress(Stopped):
                 self._producer.flush(DRAIN_MS)
         self._timeline.close(stopped_ms, self._elapsed_ms())
-        self._end_transaction()
+        self._end_transaction(commit=is_complete)
         return ProducerReport(
             self._timeline,
             written,
@@ -121,16 +129,19 @@ class _StepProducer:
         if self._is_transactional:
             self._transactions.finish()
 
-    def _end_transaction(self) -> None:
+    def _end_transaction(self, *, commit: bool) -> None:
         """Leave no transaction open, since it would block read_committed consumers. Raises Failure."""
         self._producer.hold = None
-        if self._timeline.arrivals.records < self._timeline.planned:
+        if not commit:
             self._is_aborting = True
             self._transactions.abort()
         elif self._is_transactional:
             self._transactions.finish()
 
     def _send_records(self, first: int, count: int) -> None:
+        """Send a chunk. Its timestamp is the time at which it was due, from which the consumers measure."""
+        overdue_ms = self._elapsed_ms() - self._timeline.pace.moment_ms(first)
+        self._timestamp_ms = round(_wall_clock_ms() - overdue_ms)
         values = self._payloads.values(first, count)
         keys = self._payloads.keys(first, count) if self._payloads.keys else None
         self._transactions.before_send(self._network.now_ms())
@@ -216,7 +227,7 @@ def consume(
             batches, _ = fetcher.poll(remaining_ms)
             elapsed_ms = network.now_ms() - start_ms
             arrivals.add(sum(batch.count for batch in batches), elapsed_ms)
-            read_ms = time.time_ns() / 1e6
+            read_ms = _wall_clock_ms()
             for batch in batches:
                 if batch.head.attributes & APPEND_TIME:
                     _check_append_time(workload, topic)
@@ -234,3 +245,7 @@ def _check_append_time(workload: Workload, topic: str) -> None:
             f"Topic {topic} has message.timestamp.type=LogAppendTime, so the end-to-end latency is unknown",
             "Specify a --topic with CreateTime, or leave out --end-to-end-p99.",
         )
+
+
+def _wall_clock_ms() -> float:
+    return time.time_ns() / 1_000_000

@@ -93,7 +93,7 @@ class Measurement(NamedTuple):
     lags        how many records the slowest group was behind, at even intervals; empty without consumers
     written     the records that were acknowledged in `elapsed_ms`
     read_per_s  the rate of the slowest group
-    end_to_end  its latencies from sending a record until reading it
+    end_to_end  its latencies, until it has read a record
     """
 
     latencies: Latencies

@@ -111,7 +111,7 @@ class ConsumerReport(NamedTuple):
 
 
 def add_end_to_end(latencies: Latencies, batch: Header, read_ms: float) -> None:
-    """Count the records of a batch that was read at this wall-clock time, as if they were sent at an even pace."""
+    """Count the records of a batch that was read at this wall-clock time, as if they were due at an even pace."""
     span_ms = batch.max_timestamp - batch.base_timestamp
     if span_ms > 0 and batch.count > 1:
         latencies.add_paced(read_ms - batch.base_timestamp, span_ms / (batch.count - 1), batch.count)

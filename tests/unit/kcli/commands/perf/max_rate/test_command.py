@@ -29,6 +29,7 @@ def test_a_search_confirms_its_rate_and_removes_its_topic(broker: Node, tmp_path
     validate(result, json.loads((SCHEMAS / "perf.schema.json").read_text()))
     last_step = result["steps"][-1]
     assert (last_step["phase"], last_step["outcome"], last_step["unanswered"]) == ("confirm", "met", 0)
+    assert result["end_to_end_ms"] == last_step["end_to_end_ms"]
     assert result["records_per_second"] == last_step["records_per_second"]
     assert done.stderr.decode().endswith("below --min-rate 1.0 MB/s.\n")
     assert (done.returncode, own_topics(broker)) == (2, [])
