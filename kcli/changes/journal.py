@@ -22,6 +22,7 @@ from kcli.errors import Failure, Setup
 from kcli.files import atomic_writes, documents, user_folders
 
 SUFFIX = ".json"
+STAMP_LENGTH = len("20260131-120000")
 MAX_SAME_SECOND = 1000
 OWNER_ONLY_FOLDER = 0o700
 RECEIPTS = "KCLI_JOURNAL_RECEIPTS"
@@ -290,7 +291,9 @@ def entry_ids(tool: str) -> list[str]:
         return []
     except OSError as error:
         raise Failure(f"Cannot read {folder}: {error.strerror}") from error
-    return sorted((name.removesuffix(SUFFIX) for name in names if name.endswith(SUFFIX)), key=entry_order, reverse=True)
+    ids = [name.removesuffix(SUFFIX) for name in names if name.endswith(SUFFIX)]
+    # The order of `entry_order`, without parsing thousands of ids: within a second, a longer number is a later one.
+    return sorted(ids, key=lambda entry: (entry[:STAMP_LENGTH], len(entry), entry), reverse=True)
 
 
 def is_written(tool: str, entry: str) -> bool:

@@ -1,34 +1,69 @@
 """A clock for commands that waits for nothing: a sleep moves it forward, and the simulated cluster follows."""
 
+import ctypes
 import mmap
-import struct
+import selectors
 import time
+from contextlib import contextmanager
 
 real_time_s = time.monotonic
-_SECONDS = struct.Struct("d")
+# An event loop that gets nothing for this long, while the cluster is idle, skips the second time.
+PATIENCE_S = 0.02
+IDLE_SKIP_S = 0.5
+
+
+class _Shared(ctypes.Structure):
+    _fields_ = (("skipped_s", ctypes.c_double), ("is_cluster_busy", ctypes.c_bool))
 
 
 class SkippingClock:
     """Processes that are forked from this one share the time that was skipped."""
 
     def __init__(self) -> None:
-        self._skipped = mmap.mmap(-1, _SECONDS.size)
+        self.detach()
 
     def install(self) -> None:
         """Call this before kcli is imported, which takes the functions of `time` as its default ports."""
         time.monotonic = lambda: real_time_s() + self.skipped_s
-        time.sleep = self._sleep
+        time.sleep = self.skip
+        selectors.DefaultSelector = _SkippingSelector
 
     def detach(self) -> None:
         """Stop sharing with the parent process."""
-        self._skipped = mmap.mmap(-1, _SECONDS.size)
+        self._shared = _Shared.from_buffer(mmap.mmap(-1, ctypes.sizeof(_Shared)))
 
     @property
     def skipped_s(self) -> float:
-        return _SECONDS.unpack_from(self._skipped)[0]
+        return self._shared.skipped_s
 
-    def _sleep(self, seconds: float) -> None:
-        _SECONDS.pack_into(self._skipped, 0, self.skipped_s + seconds)
+    def skip(self, seconds: float) -> None:
+        self._shared.skipped_s += seconds
+
+    def skip_if_idle(self, seconds: float) -> None:
+        if not self._shared.is_cluster_busy:
+            self.skip(seconds)
+
+    @contextmanager
+    def serving(self):
+        """Meanwhile a command that waits for a response skips no time."""
+        was_busy = self._shared.is_cluster_busy
+        self._shared.is_cluster_busy = True
+        try:
+            yield
+        finally:
+            self._shared.is_cluster_busy = was_busy
+
+
+class _SkippingSelector(selectors.DefaultSelector):
+    """For producers and consumers, which wait for their timeouts in an event loop."""
+
+    def select(self, timeout=None):
+        if timeout is None or timeout <= PATIENCE_S:
+            return super().select(timeout)
+        events = super().select(PATIENCE_S)
+        if not events:
+            CLOCK.skip_if_idle(min(timeout - PATIENCE_S, IDLE_SKIP_S))
+        return events
 
 
 CLOCK = SkippingClock()

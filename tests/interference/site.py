@@ -159,7 +159,8 @@ class _Command:
             self.accept_waiting()
             for client in ready:
                 if client in self._connections:
-                    self._receive(client)
+                    with CLOCK.serving():
+                        self._receive(client)
 
     def accept_waiting(self):
         while waiting := select.select(self._listeners, [], [], 0)[0]:
