@@ -57,6 +57,7 @@ class _StepProducer:
     def __init__(self, network: Network, workload: Workload, topic: str, plan: StepPlan, number: int) -> None:
         self._network, self._payloads, self._topic, self._plan = network, workload.payloads, topic, plan
         self._headers = workload.headers
+        self._timestamp_ms = int(_wall_clock_ms())
         settings = workload.producer
         self._is_transactional = settings.transactional_id is not None
         if self._is_transactional:  # producers with the same id would fence each other
@@ -83,7 +84,6 @@ class _StepProducer:
         self._timeline = Timeline(plan)
         self._connections = ConnectionProbe()
         self._start_ms = 0.0
-        self._timestamp_ms = int(_wall_clock_ms())
         self._is_aborting = False
         self._pauses_ms: list[float] = []
 
