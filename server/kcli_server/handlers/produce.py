@@ -7,7 +7,7 @@ ones.
 
 A transaction's first batch in a partition is verified with its coordinator (`txn_batch_checks`). Meanwhile later
 requests of this connection wait, so that batches keep their order. The same holds while a large batch is examined in a
-process.
+process, and while a request with very many records is staged in several turns of the event loop.
 
 Errors: CONCURRENT_TRANSACTIONS, CORRUPT_MESSAGE, INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_RECORD,
 INVALID_REQUIRED_ACKS, INVALID_TIMESTAMP, INVALID_TOPIC_EXCEPTION, INVALID_TXN_STATE, KAFKA_STORAGE_ERROR,
@@ -17,7 +17,9 @@ UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, UNSUPPORTED_COMPRESSION_TYPE.
 Source: KIP-98 (v3), KIP-467 (v8), KIP-482 (v9), KIP-951 (v10), KIP-890 (v11, v12), KIP-516 (v13).
 """
 
+import asyncio
 from collections.abc import Awaitable
+from struct import Struct
 from typing import NamedTuple
 from uuid import UUID
 
@@ -53,6 +55,8 @@ ATTRIBUTES_AT = 22  # the low byte of a batch's attributes
 FIRST_ZSTD_VERSION = 7
 FIRST_ID_VERSION = 13
 NO_APPEND_TIME = -1
+RECORDS_PER_TURN = 20_000  # checking them takes about 5 ms; further batches of the request wait for the next turn
+_record_count = Struct(">57xI").unpack_from
 # Errors whose response has the log start offset: it tells producers whether their records were deleted.
 WITH_LOG_START = (
     ErrorCode.INVALID_PRODUCER_EPOCH,
@@ -114,19 +118,22 @@ class MustSync(Exception):
 
 
 class DelayedBatch(NamedTuple):
-    """A batch that has to be examined, or whose log has to be synced first. Its response goes to rows[at]."""
+    """A batch that cannot be staged yet. Its response goes to rows[at].
+
+    need  its examination, a sync of its log, or None for the next turn of the event loop
+    """
 
     rows: list[PartitionProduceResponse]
     at: int
     topic: str | UUID
     data: PartitionProduceData
-    need: ExamineBatch | PartitionLog  # to be synced
+    need: ExamineBatch | PartitionLog | None
 
 
 class Staging:
     """Stages the batches of one request."""
 
-    __slots__ = ("acks", "broker", "checks", "ctx", "delayed", "response", "staged", "synced", "timeout_ms")
+    __slots__ = ("acks", "broker", "checks", "ctx", "delayed", "records", "response", "staged", "synced", "timeout_ms")
 
     def __init__(
         self, broker: Broker, ctx: RequestContext, request: ProduceRequest, checks: TxnBatchChecks | None
@@ -136,6 +143,7 @@ class Staging:
         self.response = ProduceResponse([])
         self.staged: list[StagedBatch] = []
         self.delayed: list[DelayedBatch] = []
+        self.records = 0  # those that were checked in this turn of the event loop
         self.synced: set[Partition] = set()  # logs that were synced before they roll
 
     def answer(self) -> Answer:
@@ -155,17 +163,24 @@ class Staging:
         while self.delayed:
             left, self.delayed = self.delayed, []
             found = [await self._prepare(late.need) for late in left]
+            if any(late.need is None for late in left):
+                await asyncio.sleep(0)
+            self.records = 0
             for late, examined in zip(left, found, strict=True):
-                late.rows[late.at] = self._row(late.rows, late.at, late.topic, late.data, examined)
+                if examined is not None or self._fits_in_turn(late.data):
+                    late.rows[late.at] = self._row(late.rows, late.at, late.topic, late.data, examined)
+                else:
+                    self.delayed.append(late._replace(need=None))
             self.broker.staged_writes.flush()  # before any other work runs
         return self.answer()
 
-    async def _prepare(self, need: ExamineBatch | PartitionLog) -> ExaminedBatch | Rejected | None:
+    async def _prepare(self, need: ExamineBatch | PartitionLog | None) -> ExaminedBatch | Rejected | None:
         try:
             if isinstance(need, ExamineBatch):
                 examined: ExaminedBatch = await self.broker.batch_checks.run(need)
                 return examined
-            await wait_until_flushed(need)
+            if need is not None:
+                await wait_until_flushed(need)
         except Rejected as refusal:
             return refusal
         return None
@@ -176,8 +191,26 @@ class Staging:
         is_plain = self.checks is None and self.ctx.api_version >= FIRST_ZSTD_VERSION
         replicas = self.broker.replica_manager.replicas_of(name) if is_plain else {}
         for at, data in enumerate(topic.partition_data):
-            rows.append(self._stage_plain(replicas.get(data.index), data) or self._row(rows, at, name, data))
+            if self._fits_in_turn(data):
+                rows.append(self._stage_plain(replicas.get(data.index), data) or self._row(rows, at, name, data))
+            else:
+                rows.append(self._delay(DelayedBatch(rows, at, name, data, None)))
         self.response.responses.append(TopicProduceResponse(topic.name, topic.topic_id, rows))  # type: ignore[attr-defined]
+
+    def _fits_in_turn(self, data: PartitionProduceData) -> bool:
+        """Whether there is still time for a batch in this turn of the event loop; if so, count its records."""
+        if self.records >= RECORDS_PER_TURN:
+            return False
+        if data.records is not None and len(data.records) >= HEADER_SIZE:
+            self.records += _record_count(data.records)[0]
+        return True
+
+    def _delay(self, late: DelayedBatch) -> PartitionProduceResponse:
+        """Keep a batch for `finish`, and return a placeholder for its response."""
+        # The records are copied, because the receive buffer is reused.
+        data = PartitionProduceData(late.data.index, bytes(late.data.records or b""))
+        self.delayed.append(late._replace(data=data))
+        return PartitionProduceResponse(data.index)
 
     def _stage_plain(self, partition: Partition | None, data: PartitionProduceData) -> PartitionProduceResponse | None:
         """Let the fast path stage a batch that has nothing special about it. None: it has done nothing."""
@@ -206,11 +239,8 @@ class Staging:
         try:
             return self._stage(topic, data, examined)
         except (NeedsExamination, MustSync) as e:
-            # The records are copied, because the receive buffer is reused.
-            kept = PartitionProduceData(data.index, bytes(data.records or b""))
             need = e.examination if isinstance(e, NeedsExamination) else e.log
-            self.delayed.append(DelayedBatch(rows, at, topic, kept, need))
-            return PartitionProduceResponse(data.index)
+            return self._delay(DelayedBatch(rows, at, topic, data, need))
         except Rejected as e:
             if e.code in rejected_batches.RETRIABLE:
                 broker.rejected_batches.note(topic, data.index, data.records or b"")

@@ -21,6 +21,7 @@ from kcli_protocol.records import batch
 from kcli_protocol.records.batch import LZ4, ZSTD, Record
 from kcli_protocol.records.build import build
 from kcli_protocol.records.record_validation import MAX_ERRORS
+from kcli_server.handlers.produce import RECORDS_PER_TURN
 from kcli_server.log.batch_validator import MAX_RECODED_BYTES, MAX_RECORDS
 from kcli_server.metadata import metadata_records as r
 from kcli_server.net.service import AfterWrite, Disconnect
@@ -281,6 +282,17 @@ async def test_a_large_batch_is_looked_at_beside_the_loop() -> None:
     assert refused.error_code == ErrorCode.INVALID_RECORD
     assert f"{MAX_RECORDS + 1} record errors in total" in refused.error_message
     assert len(refused.record_errors) == MAX_ERRORS
+
+
+async def test_a_request_with_very_many_records_is_checked_in_several_turns() -> None:
+    p = plane(b=6)
+    full = build([Record(0, p.clock.timestamp_ms(), None, b"")] * (RECORDS_PER_TURN // 2))
+    batches: Rows = {("b", index): full for index in range(5)} | {("b", 5): damaged(full, cut=1)}
+    answer = p.start(request(batches), 9)
+    p.broker.staged_writes.flush()
+    assert [p.partition("b", index).leo > 0 for index in range(6)] == [True] * 2 + [False] * 4
+    assert [each.error_code for each in rows((await answer).response)] == [0] * 5 + [ErrorCode.INVALID_RECORD]
+    assert [p.partition("b", index).leo for index in range(6)] == [RECORDS_PER_TURN // 2] * 5 + [0]
 
 
 async def test_a_large_batch_comes_back_to_a_partition_that_has_changed() -> None:
