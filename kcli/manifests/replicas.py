@@ -47,7 +47,7 @@ def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Repo
     if not moves:
         return Report("", None)
     targets = tuple(TargetReplicas(*key, moves[key], (ANY,) * len(moves[key])) for key in sorted(moves))
-    plan = ReassignmentPlan(targets, current.cluster_id)
+    plan = ReassignmentPlan(targets, current.cluster_id).for_topics(current.topic_ids)
     return batches.carry_out(admin, plan, options._replace(watch=True), Task(of_manifest=True))
 
 

@@ -299,6 +299,10 @@ class Job:
             print_message(f"Under-replicated already, and not in the plan: {names}.")
         for line in render_batches.resumed(len(preview.done), [copy.key for copy in preview.moving]):
             print_message(line)
+        # The cancellations of an unfinished run change the order of replicas, too.
+        is_first_attempt = not self._resumed and (self._task.undone is None or self._task.undone.outcome == "done")
+        if is_first_attempt and (changed := first_look.overwritten_changes(self._plan, self._goal)):
+            print_message(f"Somebody else has changed {render_batches.names(changed)}; the plan replaces that.")
         if not (cluster.moves or preview.moving or self._state.throttle.claims):
             throttles.warn_of_throttles(self._admin)
         is_limit_given = self._options.disk_limit is not None

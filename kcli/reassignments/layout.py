@@ -33,7 +33,7 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
         unregistered=unregistered_brokers(admin, release, layout.dead_brokers),
     )
     leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
-    return ClusterLayout(cluster.id, layout, leaderless)
+    return ClusterLayout(cluster.id, layout, leaderless, {topic.name: topic.id for topic in topics})
 
 
 def query_release(admin: Admin) -> Release:

@@ -117,11 +117,12 @@ class ReplicaLayout(NamedTuple):
 
 
 class ClusterLayout(NamedTuple):
-    """The layout of a cluster, with the partitions that have no leader."""
+    """The layout of a cluster, with the partitions that have no leader. A snapshot has no topic ids."""
 
     cluster_id: str | None
     layout: ReplicaLayout
     leaderless: frozenset[TopicPartition]
+    topic_ids: Mapping[str, str] = {}
 
 
 class PlacementRule(NamedTuple):

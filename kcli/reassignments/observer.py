@@ -57,6 +57,9 @@ class Observer:
         is_survey = self._surveys and (self._rounds_to_survey <= 0 or is_suspicious or alive != self._alive)
         self._alive = alive
         topics = self._survey() if is_survey else self._admin.describe_topics(self._topic_names)
+        # Skipping a topic counts as success, so a single response does not decide that it is gone.
+        if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
+            topics += self._admin.describe_topics(missing)
         partitions = {(topic.name, row.id): row for topic in topics for row in topic.partitions}
         cluster = Observation(
             Controller(self._release, alive),

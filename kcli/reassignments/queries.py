@@ -58,12 +58,6 @@ def current_replicas(plan: ReassignmentPlan, topics: Iterable[Topic]) -> dict[To
     return replicas
 
 
-def with_topic_ids(admin: Admin, plan: ReassignmentPlan) -> ReassignmentPlan:
-    """A plan that is limited to the topics which have its names now."""
-    names = {target.topic for target in plan.targets}
-    return plan._replace(topic_ids={topic.name: topic.id for topic in admin.list_topics() if topic.name in names})
-
-
 def describe_log_dirs(admin: Admin, brokers: Iterable[int]) -> LogDirs:
     """The log directories of brokers; None for a broker that cannot be reached, or does not offer them."""
     log_dirs: dict[int, tuple[LogDirectory, ...] | None] = {}

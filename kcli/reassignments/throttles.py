@@ -10,7 +10,7 @@ from kcli.client.model import ConfigResource, Setting, SettingChange, TopicParti
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.printing import print_safely
-from kcli.errors import Failure, Refused, Unreachable
+from kcli.errors import Failure, Refused, Unreachable, few_lines
 from kcli.reassignments import journal, render
 from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.output import print_text
@@ -279,12 +279,16 @@ def _unthrottle_command(*options: str) -> str:
     return suggestions.suggest_command("reassign", "unthrottle", *options)
 
 
-def find_throttles(admin: Admin) -> LeftoverThrottles:
-    """Where throttles are set, on live brokers and on topics."""
+def _all_throttles(admin: Admin) -> dict[ConfigResource, tuple[Setting, ...] | Refused]:
     brokers = [ConfigResource("broker", str(broker.id)) for broker in admin.describe_cluster().brokers]
     topics = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
     of_topics = admin.describe_configs(topics, throttles.TOPIC_SETTINGS) if topics else {}
-    return throttles.find_leftover({**of_topics, **admin.describe_configs(brokers, throttles.BROKER_SETTINGS)})
+    return {**of_topics, **admin.describe_configs(brokers, throttles.BROKER_SETTINGS)}
+
+
+def find_throttles(admin: Admin) -> LeftoverThrottles:
+    """Where throttles are set, on the live brokers and the topics whose configs can be read."""
+    return throttles.find_leftover(_all_throttles(admin))
 
 
 def listed_brokers(admin: Admin) -> set[int]:
@@ -313,7 +317,8 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
             "1 reassignment is still in progress" if count == 1 else f"{count} reassignments are still in progress",
             "Wait for --verify, which clears the throttles; --force clears them now.",
         )
-    leftover = find_throttles(admin)
+    settings = _all_throttles(admin)
+    leftover = throttles.find_leftover(settings)
     if dry_run:
         return dry_runs.report(render.planned_releases(leftover))
     cleared = _clear(admin, leftover.brokers, leftover.topics)
@@ -321,7 +326,12 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
     for broker in admin.describe_cluster(fenced=True).brokers:
         if broker.fenced:
             print_safely(render.throttle_of_dead_broker(broker.id, _unthrottle_command()), err=True)
-    return _unthrottle_report(cleared)
+    unread = [
+        f"The throttle of {resource.kind} {resource.name} is unknown: {refusal.message}"
+        for resource, refusal in settings.items()
+        if isinstance(refusal, Refused) and refusal.code not in (*NOT_OFFERED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    ]
+    return _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *few_lines(unread, render.MAX_LINES))))
 
 
 def unthrottle_leftovers(admin: Admin, *, dry_run: bool) -> Report:

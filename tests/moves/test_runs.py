@@ -48,7 +48,7 @@ def test_a_partition_that_somebody_else_moves_is_left_alone(has_begun, story):
     if has_begun:
         story.cluster.cancel(partition)
     story.cluster.reassign(partition, (3,))
-    assert story.finish(story.ann).failures[0].startswith("t-1: Another client has changed the replicas")
+    assert story.finish(story.ann).failures[0].startswith("t-1: Somebody else has changed the replicas")
     story.play(1)
     assert story.replicas("t") == [(1,), (3,)]
 

@@ -96,6 +96,11 @@ class ReassignmentPlan(NamedTuple):
     # The brokers that the plan demotes. No later plan lets them lead before its rollback.
     demoted: tuple[int, ...] = ()
 
+    def for_topics(self, topic_ids: Mapping[str, str]) -> "ReassignmentPlan":
+        """The plan, limited to the topics that have these ids."""
+        names = {target.topic for target in self.targets}
+        return self._replace(topic_ids={name: topic_ids[name] for name in sorted(names & topic_ids.keys())})
+
     @property
     def directories(self) -> dict["ReplicaKey", str]:
         """The log directories that the plan requires, by replica."""

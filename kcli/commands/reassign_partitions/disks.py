@@ -127,7 +127,7 @@ def _show_and_execute(
     if apply_options.throttle > 0 and not plan_options.is_carried_out:
         for warning in throttle_warnings(copies, apply_options.throttle):
             print_text(f"\nWarning: {warning}\n")
-    plan = ReassignmentPlan(order.targets, cluster.cluster_id, former, cordons)
+    plan = ReassignmentPlan(order.targets, cluster.cluster_id, former, cordons).for_topics(cluster.topic_ids)
     data = {"action": action, "directories": [_change_data(change) for change in changes]}
     return write_and_execute(admin, plan, data, plan_options)
 

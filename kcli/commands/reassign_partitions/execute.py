@@ -4,19 +4,21 @@ from collections.abc import Collection, Iterable, Mapping
 from operator import itemgetter
 from typing import NamedTuple
 
+from kcli import guard
+from kcli.changes.outcomes import is_rejection
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, TopicPartition
-from kcli.client.model.moves import ANY, ConfigKey, ReassignmentPlan, TargetReplicas
+from kcli.client.model.moves import ANY, ConfigKey, ReassignmentPlan, RecordedReassignment, TargetReplicas
 from kcli.command_line import dry_runs, suggestions
 from kcli.command_line.printing import print_safely
-from kcli.errors import Failure, Refused, few_of
+from kcli.errors import Failure, few_of
 from kcli.reassignments import journal, queries, render
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.log_dir_moves import move_log_dirs
 from kcli.reassignments.model import MAX_DISK, Replicas
 from kcli.reassignments.output import PlainFailure, print_text
 from kcli.reassignments.plan import checks, disk_order, throttle_claims, throttles
-from kcli.reassignments.plan.entries import unreleased_claims
+from kcli.reassignments.plan.entries import continuation, resumed_entry, unreleased_claims
 from kcli.reassignments.plan.partition_status import LogDirs, current_targets, replica_sizes, replicas_if_cancelled
 from kcli.reassignments.plan.throttle_claims import Claims
 from kcli.reassignments.throttles import ClearedThrottles, read_throttles, release, set_throttles, warn_of_write_rates
@@ -46,6 +48,8 @@ class ExecuteOptions(NamedTuple):
 def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Report:
     """Execute a plan, in the steps of Kafka's tool. After a failure, the steps before it stay done."""
     checks.check_plan(plan)
+    if not options.dry_run:
+        guard.approve_change()  # it may wait for the user, so the cluster is read afterwards
     moves = admin.list_partition_reassignments()
     if moves and not options.additional:
         raise PlainFailure(render.EXISTING)
@@ -72,7 +76,9 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     claims = _claims(admin, cluster, moves, values)
     recorded = journal.new_entry("execute", cluster.id, plan.targets, _former_targets(current, moves), topic_ids)
     rate = options.throttle if options.throttle >= 0 else None
-    entry = journal.save(recorded._replace(throttle=rate, claims=claims))
+    recorded = recorded._replace(throttle=rate, claims=claims)
+    earlier = _earlier_attempt(plan, recorded, moves)
+    entry = journal.save(recorded if earlier is None else _continued(earlier, recorded))
     is_sent = False
     try:
         _set_throttles(admin, values, options, alive)
@@ -82,11 +88,11 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
         )
     except Failure as failure:
         # After a timeout, the reassignment may have started.
-        if not is_sent or (isinstance(failure, Refused) and not queries.is_transient(failure)):
+        if earlier is None and (not is_sent or is_rejection(failure)):
             _withdraw(admin, entry, plan, claims)
         raise
     refused = {key: refusal for key, refusal in responses.items() if refusal is not None}
-    if len(refused) == len(responses) and not any(map(queries.is_transient, refused.values())):
+    if earlier is None and len(refused) == len(responses) and all(map(is_rejection, refused.values())):
         entry = _withdraw(admin, entry, plan, claims)
     data = {
         "action": "execute",
@@ -110,6 +116,25 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     if plan.directories:
         move_log_dirs(admin, plan.directories, options.timeout_ms)
     return Report("", data)
+
+
+def _earlier_attempt(
+    plan: ReassignmentPlan, entry: RecordedReassignment, moves: Iterable[Reassignment]
+) -> RecordedReassignment | None:
+    """The entry of an --execute of this plan whose moves have begun. Only that one has the replicas from before."""
+    earlier = resumed_entry(journal.recent_entries(entry.cluster_id), plan, None)
+    if earlier is None or earlier.action != "execute" or len(earlier.plan) != len(plan.targets):
+        return None
+    moving = {(move.topic, move.partition) for move in moves}
+    present = {target[:3] for target in entry.former}
+    has_begun = all(target.key in moving or target[:3] in present for target in plan.targets)
+    return earlier if has_begun and earlier.topic_ids == entry.topic_ids else None
+
+
+def _continued(earlier: RecordedReassignment, entry: RecordedReassignment) -> RecordedReassignment:
+    throttle = earlier.throttle if entry.throttle is None else entry.throttle
+    claims = {**earlier.claims, **entry.claims}
+    return continuation(earlier, entry, is_same_plan=True)._replace(throttle=throttle, claims=claims)
 
 
 def _check_fit(

@@ -32,7 +32,7 @@ from kcli.reassignments.plan.directories import order_moves
 from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.preview import copy_warnings, preview
 from kcli.reassignments.policy import RulesFile
-from kcli.reassignments.queries import min_in_sync_replicas, with_topic_ids
+from kcli.reassignments.queries import min_in_sync_replicas
 from kcli.reassignments.rates import WINDOW_MS, current_write_rates
 from kcli.reassignments.throttles import warn_of_throttles
 from kcli.report import Report
@@ -277,7 +277,7 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     former = {key: layout.partitions[key] for key in moves}
     plan = ReassignmentPlan(order.targets, current.cluster_id, former, planner.cordons, demoted=planner.demoted)
     data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
-    return write_and_execute(admin, plan, data, plan_options, failures)
+    return write_and_execute(admin, plan.for_topics(current.topic_ids), data, plan_options, failures)
 
 
 def _origin_of_rules(rules_file: RulesFile | None) -> Iterator[str]:
@@ -300,8 +300,6 @@ def write_and_execute(
     # Plans from snapshots are compared with one another, so an empty one is a result, too.
     plan_file = plan_options.plan_file if has_changes or admin is None else None
     plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
-    if admin is not None and (plan_file or plan_options.is_carried_out):
-        plan = with_topic_ids(admin, plan)
     if plan_file is not None:
         write_plan(plan_file, plan)
         print_text(f"\nThe plan is in {plan_file}.\n")

@@ -72,6 +72,17 @@ def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_beg
     )
 
 
+def overwritten_changes(plan: ReassignmentPlan, goal: Goal) -> list[TopicPartition]:
+    """The partitions that have changed since the plan was made, and move nevertheless: reordered ones, or by force."""
+    return [
+        target.key
+        for target in plan.targets
+        if target.key in plan.former
+        and target.key in goal.origins
+        and goal.origins[target.key] not in (plan.former[target.key], target.replicas)
+    ]
+
+
 def _relocating_elsewhere(targets: Iterable[TargetReplicas], cluster: Observation) -> set[TopicPartition]:
     futures = disk_order.replica_places(cluster.log_dirs, future=True)
     return {

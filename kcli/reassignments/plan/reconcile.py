@@ -32,7 +32,7 @@ STALL_MS, UNMEASURED_MS = 30 * 60_000, 24 * 3_600_000
 
 TOPIC_DELETED, TOPIC_REPLACED = "the topic does not exist", "the topic was deleted and created again"
 MOVE_VANISHED = "Neither in place nor moving: the reassignment was cancelled."
-MOVED_BY_OTHERS = "Another client has changed the replicas, or is moving them elsewhere."
+MOVED_BY_OTHERS = "Somebody else has changed the replicas, or is moving them elsewhere."
 MOVE_HAD_ENDED = "the move had already ended"
 
 
@@ -326,6 +326,8 @@ class _Round:
             self._skipped[key] = MOVE_HAD_ENDED
         elif submission and submission.is_confirmed and not self._is_in_wrong_directory(target, submission):
             self._wait_for_clarity(key, MOVE_VANISHED)
+        elif replicas not in known_places[:2] and key not in self._goal.to_cancel and key not in self._state.overflowed:
+            self._wait_for_clarity(key, MOVED_BY_OTHERS)  # only a cancellation of this run may have changed the order
         else:
             self._submitted.pop(key, None)
             self._pending.append(target)
