@@ -92,7 +92,11 @@ def _claims_document(claims: Claims) -> list[Document]:
 def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
     """The last readable entries of a cluster, the newest first. `history` reports those that are corrupt."""
     entries = list[RecordedReassignment]()
-    for entry_id in reversed(JOURNAL.ids()):
+    try:
+        entry_ids = JOURNAL.ids()
+    except Failure:  # a reassignment works without a journal, and says so when it writes its entry
+        return entries
+    for entry_id in reversed(entry_ids):
         if len(entries) == RECENT_ENTRIES:
             break
         with suppress(Failure):

@@ -367,7 +367,8 @@ SCENARIOS = [
     _reassignment("rollback", "--yes", before=("reassign apply plan.json --yes",)),
     _reassignment("balance", "--execute --yes", given=("topics create orders --replica-assignment 0:1,1:0,0:1", FILL)),
     _reassignment("demote", "1 --yes"),
-    _reassignment("drain", "1 --yes"),
+    # A colleague's new topic is on the brokers 0 and 1, so these must not be cordoned.
+    _reassignment("drain", "2 --yes", given=("topics create orders --replica-assignment 0:2,2:0", FILL)),
     _reassignment("place", "--rules rules.json --yes"),
     _reassignment("set-rf", "--topic orders 3 --yes"),
     _reassignment("stop", "--yes", None, before=(SLOW_MOVE,)),

@@ -136,13 +136,15 @@ def test_history_names_a_damaged_entry(world: World, tmp_path: Path) -> None:
 
 
 def test_entries_of_the_same_second_have_different_ids(world: World, tmp_path: Path) -> None:
-    for _ in range(12):
-        run(["reassign", "--execute", *PLAN_OPTION.split(), "--additional"], world, tmp_path)
+    for number in range(12):
+        row = {"topic": "orders", "partition": 0, "replicas": [3, 1 + number % 2]}
+        (tmp_path / "next.json").write_text(json.dumps({"partitions": [row]}))
+        run(["reassign", "--execute", "--reassignment-json-file", "next.json", "--additional"], world, tmp_path)
     entries = run_json("history", world, tmp_path)[0]["entries"]
     assert len({row["id"] for row in entries}) == 12
     assert [row["began"] for row in entries] == sorted(row["began"] for row in entries)
     newest = entries[-1]["former"]["partitions"][0]["replicas"]
-    assert newest == [1, 2], "a replica that a move is only adding was not there before"
+    assert sorted(newest) == [1, 2], "a replica that a move is only adding was not there before"
 
 
 def test_a_cancellation_at_a_controller_clears_the_throttles_of_the_brokers(world, tmp_path, monkeypatch) -> None:
@@ -183,3 +185,12 @@ def test_a_plan_that_is_partly_refused_says_what_has_started(world, tmp_path) ->
     assert err.startswith("The rest of the plan has started: orders-0. The throttles stay until --verify ")
     assert "\nTo take it back: kcli reassign rollback " in err
     assert code == 1
+
+
+def test_a_repeated_execute_continues_the_entry_with_the_replicas_from_before(world: World, tmp_path: Path) -> None:
+    run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)
+    first = run_json("history", world, tmp_path)[0]["entries"]
+    for key in [*world.moves]:
+        world.finish(key)
+    assert run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)[2] == 0
+    assert run_json("history", world, tmp_path)[0]["entries"] == first
