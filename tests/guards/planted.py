@@ -628,9 +628,9 @@ MOVING = (
     GuardBug(
         name="moves-of-others-are-overwritten",
         file="kcli/reassignments/plan/reconcile.py",
-        old="elif {*replicas} not in map(set, known_places):",
-        new="elif False:",
-        harm="a run takes back what somebody else has moved",
+        old="elif replicas not in known_places[:2] and",
+        new="elif False and",
+        harm="a run takes back what somebody else has changed",
         tests=(RUN_TESTS,),
     ),
     GuardBug(

@@ -92,6 +92,7 @@ class ModelAdmin:
     def elect_leaders(self, kind, partitions):
         for key in partitions:
             partition = self.cluster.partition(key)
+            assert partition.replicas[0] in self.cluster.alive.intersection(partition.isr), f"{key} cannot be elected"
             partition.leader = partition.replicas[0]
         return dict.fromkeys(partitions)
 

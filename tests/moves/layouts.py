@@ -53,13 +53,15 @@ def build_plan(rng, cluster, partitions, max_disk, drained=None):
     """Move some of these partitions. Each disk that gets replicas ends within its limit, if the brokers choose well."""
     room = {disk: max_disk * disk.capacity - disk.used for disks in cluster.disks.values() for disk in disks}
     candidates = [partition for partition in partitions if drained is None or drained in partition.replicas]
+    # Up to one plan in ten has a move that may not fit at all.
+    chance_of_excess = min(0.002, 0.1 / max(1, len(candidates)))
     targets = []
     for partition in rng.sample(candidates, min(len(candidates), MAX_MOVES)):
         places = _new_places(rng, cluster, partition, drained)
         changes = [(log.disk, log.size) for broker, log in partition.logs.items() if places.get(broker) is not log.disk]
         present = {log.disk for log in partition.logs.values()}
         arrivals = [disk for disk in places.values() if disk not in present]
-        if all(room[disk] >= partition.size for disk in arrivals) or rng.random() < 0.002:
+        if all(room[disk] >= partition.size for disk in arrivals) or rng.random() < chance_of_excess:
             for disk, size in (*changes, *((disk, -partition.size) for disk in arrivals)):
                 room[disk] += size
             is_named = rng.random() < 0.5

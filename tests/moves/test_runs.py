@@ -53,6 +53,13 @@ def test_a_partition_that_somebody_else_moves_is_left_alone(has_begun, story):
     assert story.replicas("t") == [(1,), (3,)]
 
 
+def test_a_partition_that_somebody_else_has_reordered_is_left_alone(story):
+    story.topic("t", (0, 1))
+    story.ann.apply(plan(t=[(0, 2)]))
+    story.cluster.reassign(story.cluster.partition(("t", 0)), (1, 0))
+    assert (story.finish(story.ann).failed, story.replicas("t")) == (True, [(1, 0)])
+
+
 def test_a_move_that_somebody_has_cancelled_is_not_started_again(story):
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(1,)]), options(1))
@@ -189,12 +196,13 @@ def test_a_rollback_cancels_a_move_to_a_dead_broker_and_restores_the_first_order
     story.finish(story.ann)
     assert story.replicas("t") == [(0, 2)]
     story.cluster.start_broker(3)
-    story.ann.apply(plan(t=[(0, 3)]))
+    story.ann.apply(plan(t=[(0, 3)]), options(1))
     story.play(1, story.ann)
     story.ann.kill()
     story.cluster.kill_broker(3)
     story.ann.roll_back()
     assert story.finish(story.ann).data["outcome"] == "done"
+    assert story.sent("alter_partition_reassignments")[-2:] == [({("t", 0): None},), ({("t", 0): (2, 0)},)]
     assert (story.replicas("t"), story.cluster.moving) == ([(2, 0)], {})
 
 

@@ -417,7 +417,7 @@ class _Round:
         key, controller = target.key, self._cluster.controller
         partition, replicas = self._cluster.partitions[key], self._cluster.replicas(key)
         needed = awaited_replicas(controller.release, replicas, target.replicas)
-        if partition.leader is None and needed:  # there is no replica to copy from
+        if partition.leader not in controller.alive and needed:  # there is no replica to copy from
             needed += replicas
         needed += sorted(self._misplaced(target))
         return [broker for broker in needed if broker in partition.offline or broker not in controller.alive]
@@ -565,10 +565,10 @@ class _Round:
         for target in self._done if self._goal.elect else ():
             partition, preferred = self._cluster.partitions[target.key], target.replicas[0]
             is_changed = self._goal.former.get(target.key, ())[:1] != (preferred,)
-            can_lead = partition.leader != preferred and preferred in partition.isr
-            if is_changed and can_lead and target.key not in self._state.elections_tried:
+            is_in_sync = preferred in partition.isr and preferred in self._cluster.controller.alive
+            if is_changed and is_in_sync and partition.leader != preferred:
                 keys.append(target.key)
-        return tuple(sorted(keys))
+        return tuple(sorted({*keys} - self._state.elections_tried))
 
 
 def _gave_up(wait: Wait) -> str:
