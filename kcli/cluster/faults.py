@@ -309,7 +309,7 @@ class _DamagedRules(Failure):
 
 
 def _read_rules(cluster: LocalCluster) -> RulesFile:
-    """Raises Failure."""
+    """The rules that the cluster has stored. Raises Failure."""
     path = _path(cluster, RULES)
     try:
         with reading(path), open(path, "rb") as file:

@@ -1,70 +1,99 @@
-"""kcli's admin client on simulated nodes. It blocks, so the simulation runs whenever the client waits."""
+"""An administrator in a simulated cluster: creates and deletes topics, and remembers the acknowledged operations."""
 
 import asyncio
-import contextlib
-import threading
-from unittest import mock
+from dataclasses import dataclass, field
 
-from kcli.client.admin.api_codecs import codec, codec_of
-from kcli.client.admin.blocking_connection import BlockingConnection, ConnectionBroken, Ports
-from kcli.client.admin.kafka_admin import KafkaAdmin
-from kcli.client.connection import Connection
-from kcli.errors import Unreachable
-from kcli_protocol import api
-from tests.sim.client import Broken
-from tests.sim.nodes import PORT
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.ids import ZERO_UUID, TopicId
+from kcli_protocol.messages import create_topics, delete_topics, metadata
+from tests.sim.actors import LATER, Scene
+from tests.sim.client import CREATE_TOPICS, DELETE_TOPICS, METADATA, Broken, Client
+
+RETRIED = LATER | {ErrorCode.NOT_CONTROLLER}
+EXISTS, GONE = ErrorCode.TOPIC_ALREADY_EXISTS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 
-class SimConnection(BlockingConnection):
-    """It has no socket, and speaks the newest version of each API."""
+@dataclass
+class Admin:
+    """`there` and `gone`: topics whose last acknowledged operation was a creation or a deletion. Unanswered operations
+    are in neither."""
 
-    is_identified = True
+    scene: Scene
+    there: dict[str, int] = field(default_factory=dict)
+    gone: set[str] = field(default_factory=set)
+    topic_ids: dict[str, TopicId] = field(default_factory=dict)
+    _number: int = 0
 
-    def __init__(self, loop, client, address):
-        self._loop = loop
-        self._client = client
-        self.address = address
+    def __post_init__(self) -> None:
+        self._client: Client = self.scene.new_client()
+        self._client.use_newest(METADATA)  # which tells topic ids
 
-    def is_usable(self):
-        return True
+    async def run(self) -> None:
+        rng = self.scene.rng
+        while not self.scene.stopping:
+            await asyncio.sleep(rng.uniform(0.2, 3))
+            extra = sorted(name for name in self.there if name.startswith("extra"))
+            if extra and rng.random() < 0.4:
+                await self.delete(rng.choice(extra))
+            else:
+                self._number += 1
+                await self.create(f"extra{self._number}", rng.randint(1, 3), {})
 
-    def close(self):
-        self._client.disconnect()
+    async def create(self, name: str, partitions: int, config: dict[str, str]) -> None:
+        """Repeat the request until it is answered. If the topic exists at a later attempt, an earlier one
+        created it.
+        """
+        rows = [create_topics.CreatableTopicConfig(key, value) for key, value in config.items()]
+        topic = create_topics.CreatableTopic(name, partitions, 1, configs=rows)
+        await self._insist(CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000), EXISTS)
+        self.there[name] = partitions
 
-    def supports(self, name):
-        return True
+    async def delete(self, name: str) -> None:
+        del self.there[name]
+        request = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState(name)], [name], 5000)
+        await self._insist(DELETE_TOPICS, request, GONE)
+        self.gone.add(name)
 
-    def version(self, name):
-        return api.served_versions(codec(name).key)[1]
+    async def _insist(
+        self,
+        api_key: int,
+        request: create_topics.CreateTopicsRequest | delete_topics.DeleteTopicsRequest,
+        done_before: ErrorCode,
+    ) -> None:
+        tries = 0
+        while True:
+            tries += 1
+            try:
+                answer = await self._client.call(api_key, request)
+            except Broken:
+                await self.scene.pause()
+                continue
+            rows = answer.topics if isinstance(request, create_topics.CreateTopicsRequest) else answer.responses
+            code = ErrorCode(rows[0].error_code)
+            if code == ErrorCode.NONE or (code == done_before and tries > 1):
+                return
+            assert code in RETRIED, f"{request} was told {code.name}"
+            await self.scene.pause()
 
-    def request(self, requests, timeout_s):
-        key = codec_of(requests[0]).key
-        self._client.use_newest(key)
-        self._client.patience_s = timeout_s
-        try:
-            return [self._loop.run_until_complete(self._client.call(key, request)) for request in requests]
-        except Broken as error:
-            raise ConnectionBroken(f"The broker at {self.named} did not answer: {error}") from error
+    async def look(self) -> dict[str, int]:
+        """All topics with the number of their partitions that have a leader. Remembers the topic ids."""
+        while True:
+            try:
+                answer = await self._client.call(METADATA, metadata.MetadataRequest(topics=None))
+            except Broken:
+                await self.scene.pause()
+                continue
+            for topic in answer.topics:
+                if topic.topic_id != ZERO_UUID:
+                    self.topic_ids[topic.name] = TopicId(topic.topic_id)
+            return {topic.name: sum(row.leader_id >= 0 for row in topic.partitions) for topic in answer.topics}
 
-
-class SimAdmin(KafkaAdmin):
-    def __init__(self, loop, nodes):
-        self._loop = loop
-        self._nodes = nodes
-        self._node_ids = {(nodes.nodes[broker].host, PORT): broker for broker in nodes.brokers}
-        super().__init__(Connection(tuple(self._node_ids), {}), Ports(loop.time, self._sleep))
-
-    def _sleep(self, seconds):
-        self._loop.run_until_complete(asyncio.sleep(seconds))
-
-    def _open(self, address, deadline, broker):
-        if not self._nodes.nodes[self._node_ids[address]].up.is_set():
-            raise Unreachable(f"The broker at {address[0]} refuses the connection")
-        return SimConnection(self._loop, self._nodes.client(self._node_ids[address]), address)
-
-
-@contextlib.contextmanager
-def without_threads():
-    """Imitate a system that allows no threads, on which the client sends its requests one after the other."""
-    with mock.patch.object(threading.Thread, "start", side_effect=RuntimeError("can't start new thread")):
-        yield
+    async def verify(self) -> list[str]:
+        """The topics that differ from what was acknowledged."""
+        topics = await self.look()
+        wrong = [
+            f"{name} has {topics.get(name, 0)} of {n} partitions"
+            for name, n in self.there.items()
+            if topics.get(name) != n
+        ]
+        return wrong + [f"{name} was deleted and is there" for name in sorted(self.gone & topics.keys())]

@@ -14,7 +14,7 @@ from kcli.reassignments.plan.throttles import FOLLOWER_RATE, FOLLOWERS
 from kcli.reassignments.throttles import read_throttles
 from kcli_protocol.messages import produce
 from kcli_protocol.records import batch, build
-from tests.sim.admin import SimAdmin, without_threads
+from tests.sim.kcli_admin import SimAdmin, without_threads
 from tests.sim.client import PRODUCE
 from tests.sim.doors import BIRTH_MS
 from tests.sim.loop import SimLoop

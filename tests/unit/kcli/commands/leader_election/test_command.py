@@ -30,8 +30,8 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
     ("line", "asked"),
     [
         (ALL, ["elect_leaders"]),
-        (f"{ALL} --dry-run", ["describe_cluster", "describe_topics"]),
-        (f"{ALL} --batch-size 1", ["describe_cluster", "describe_topics", "elect_leaders"]),
+        (f"{ALL} --dry-run", ["describe_topics", "describe_cluster"]),
+        (f"{ALL} --batch-size 1", ["describe_topics", "describe_cluster", "elect_leaders"]),
         ("--election-type preferred --path-to-json-file empty.json", []),
         ("--election-type preferred --topic orders", []),
     ],
