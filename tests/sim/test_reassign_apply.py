@@ -14,9 +14,9 @@ from kcli.reassignments.plan.throttles import FOLLOWER_RATE, FOLLOWERS
 from kcli.reassignments.throttles import read_throttles
 from kcli_protocol.messages import produce
 from kcli_protocol.records import batch, build
-from tests.sim.kcli_admin import SimAdmin, without_threads
 from tests.sim.client import PRODUCE
 from tests.sim.doors import BIRTH_MS
+from tests.sim.kcli_admin import SimAdmin, without_threads
 from tests.sim.loop import SimLoop
 from tests.sim.nodes import DATA, SimNodes
 from tests.support.operator import Operator
