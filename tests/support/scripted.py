@@ -105,7 +105,8 @@ class ScriptedBroker:
         if answer is HANG_UP:
             return 0
         if answer is SILENCE:
-            connection.recv(1)  # until the client gives up
+            while connection.recv(1 << 16):  # until the client gives up; it may send further requests before
+                pass
             return 0
         if isinstance(answer, bytes):
             connection.sendall(answer)
