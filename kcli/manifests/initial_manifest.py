@@ -9,7 +9,7 @@ from kcli.cluster.cluster_health import connection_to
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import sync_metadata
 from kcli.cluster.own_client import connect_to_running
-from kcli.command_line import options
+from kcli.command_line import options, protection
 from kcli.command_line.printing import print_safely
 from kcli.command_line.suggestions import use_cluster
 from kcli.errors import Failure
@@ -75,6 +75,8 @@ class InitialManifest:
         return self._apply(report, connection, self._manifest, Consent.AGREE if yes else Consent.ASK)
 
     def _apply(self, report: Report, connection: Connection, manifest: Manifest, consent: Consent) -> Report:
+        # The guard and the journal have to ask about this cluster, not about that of the current context.
+        connection = protection.use_connection(connection)
         try:
             with options.open_admin(connection) as admin:
                 target = applying.target_of(admin, connection)

@@ -12,11 +12,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, NamedTuple
 
+from kcli import server_files
 from kcli.changes.journal import Document, Journal
+from kcli.client.connection.properties import HIDDEN
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.manifests.kinds import KINDS
-from kcli.manifests.model import Change, Manifest, Resource, State
+from kcli.manifests.model import BROKERS, Change, Manifest, Resource, State
 from kcli.manifests.notation import values
 from kcli.manifests.plan import undo
 from kcli.manifests.plan.undo import Record
@@ -127,25 +129,42 @@ class Recorder:
         self.record: Record = continued.record if continued else {}
         self._confirmed = self.record
         self._is_writable = True
+        self._reported = {(resource, field) for resource, fields in self.record.items() for field in fields}
 
     def intend(self, changes: Iterable[Change], state: State) -> None:
         """Write changes that are about to be sent."""
         self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
         if self.entry is not None:
-            JOURNAL.complete(self.entry, outcome=RUNNING, changes=rows_of(self.record))
+            JOURNAL.complete(self.entry, outcome=RUNNING, changes=self._rows())
         elif self._is_writable:
             what, goal, files, undoes = self._task
             fields = {"files": [*files], "goal": goal, "undoes": undoes, "outcome": RUNNING}
-            self.entry = JOURNAL.add(self._cluster_id, what, **fields, changes=rows_of(self.record))
+            self.entry = JOURNAL.add(self._cluster_id, what, **fields, changes=self._rows())
             self._is_writable = self.entry is not None
 
     def confirm(self, changes: Iterable[Change], state: State) -> None:
         """Keep only these of the intended changes; the others were refused."""
+        self._reported.update(
+            (resource, field) for resource in state if resource.section == BROKERS for field in state[resource]
+        )
         self._confirmed = self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
+
+    def _rows(self) -> list[list[str | None]]:
+        """As for brokers, a config that Kafka does not know is secret, unless the cluster reports its value."""
+        record = dict(self.record)
+        for resource in [resource for resource in record if resource.section == BROKERS]:
+            record[resource] = {
+                field: (old, HIDDEN if old is None and self._is_secret(resource, field) else new)
+                for field, (old, new) in record[resource].items()
+            }
+        return rows_of(record)
+
+    def _is_secret(self, resource: Resource, field: str) -> bool:
+        return (resource, field) not in self._reported and not server_files.is_plain_config(field)
 
     def finish(self, outcome: str) -> None:
         if self.entry is not None and self.record:
-            JOURNAL.complete(self.entry, outcome=outcome, changes=rows_of(self.record))
+            JOURNAL.complete(self.entry, outcome=outcome, changes=self._rows())
         else:
             JOURNAL.forget(self.entry)
             self.entry = None

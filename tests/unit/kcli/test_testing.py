@@ -317,3 +317,15 @@ def test_topics_may_be_a_list_and_bad_arguments_are_named(shared_cluster) -> Non
         shared_cluster.wait_until_consumed("billing", timeout=None)
     with pytest.raises(Failure, match="A group cannot have '2' members"):
         shared_cluster.wait_for_group("billing", members="2")
+
+
+def test_a_manifest_that_a_read_only_context_rejects_at_the_start_gets_no_entry(calls, cluster, tmp_path):
+    def kcli(*line):
+        environment = {"XDG_CONFIG_HOME": str(tmp_path), "XDG_STATE_HOME": str(tmp_path)}
+        return calls.kcli(line, b"", tmp_path, environment=environment)
+
+    (tmp_path / "kafka.yaml").write_text("topics: {refunds: {partitions: 1}}")
+    kcli("context", "set", "local", "--bootstrap-server", cluster.bootstrap, "--read-only")
+    result = kcli("cluster", "up", "--dir", str(cluster.dir), "--manifest", "kafka.yaml")
+    assert (b"is read-only" in result.stderr, result.returncode) == (True, 1)
+    assert kcli("history").stdout == b"Nothing was changed from here.\n"

@@ -253,3 +253,13 @@ def test_a_terminal_gets_the_last_ten_changes_of_its_cluster(session):
     out, err, _ = run(["history"], session.world, session.home, columns=120)
     assert (out.splitlines()[0], out.count("configs"), "--all" in err) == ("At localhost:9092:", 10, True)
     assert run(["history", "--all"], session.world, session.home, columns=120)[0].count("configs") == 12
+
+
+def test_a_manifest_does_not_record_a_config_that_brokers_hide(session):
+    (session.home / "kafka.yaml").write_text("brokers: {1: {listener.name.web.token: Sesame}}")
+    # The first call only validates.
+    method = "incremental_alter_configs"
+    session.after_next(method, lambda: session.time_out_after_work(method, stays_silent=True))
+    session.kcli("manifest apply kafka.yaml --yes")
+    (path,) = session.home.glob("*/journal/manifest/*.json")
+    assert '"listener.name.web.token", null, "(hidden)"' in path.read_text()
