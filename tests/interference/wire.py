@@ -40,6 +40,9 @@ class KafkaRequest:
         return topic is None or not names or topic in names
 
     def error(self, *, is_timeout):
+        """None if the response has no place for an error; the connection is closed instead."""
+        if self.name == "DescribeTopicPartitions" and not self._message.topics:
+            return None
         key, version = self._header.api_key, self._header.version
         code = ErrorCode.REQUEST_TIMED_OUT if is_timeout else ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         body = api.encode_response(key, version, error_response(key, version, self._message, code))

@@ -101,7 +101,8 @@ def command(connection: Connection, request: DoctorRequest) -> Report:
     snapshot = _take_snapshot(connection, chosen, request.interval)
     cluster_options = render.working_options(suggestions.cluster_options(), snapshot)
     findings = plan.run_checks(snapshot, chosen, request.checks)
-    if runs_fixes and fixes.run_fixes(findings, cluster_options, yes=request.yes):
+    successes = fixes.run_fixes(findings, cluster_options, yes=request.yes) if runs_fixes else []
+    if successes:
         snapshot = _take_snapshot(connection, chosen, None)
         findings = plan.run_checks(snapshot, chosen, request.checks)
     affected_checks = plan.checks_affected(snapshot, chosen)
@@ -110,6 +111,7 @@ def command(connection: Connection, request: DoctorRequest) -> Report:
         render.text(findings, snapshot, chosen, cluster_options, terminal_columns()),
         render.data(findings, snapshot, chosen, affected_checks, cluster_options),
         render.unknown(snapshot),
+        failed=not all(successes) and any(finding.fixable for finding in findings),
         exit_code=PROBLEMS_FOUND if has_problems else 0,
     )
 

@@ -19,22 +19,20 @@ def require_terminal() -> None:
         raise Usage("--fix asks before it runs a command, but there is no terminal.", "Add --yes, or leave out --fix.")
 
 
-def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, yes: bool) -> int:
-    """Run the commands of fixable findings, and return for how many findings."""
-    count = 0
+def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, yes: bool) -> list[bool]:
+    """Run the commands of fixable findings, and return for each command whether it has succeeded."""
+    successes = []
     for finding in findings:
         if not finding.fixable:
             continue
         print_safely("\n".join(finding_lines(finding, cluster_options, terminal_columns())))
         if yes or ask("Run this?", err=False):
-            count += 1
-            for words in finding.commands:
-                _run([*words, *suggestions.cluster_options(private=True)])
+            successes += [_run([*words, *suggestions.cluster_options(private=True)]) for words in finding.commands]
         print_safely("")
-    return count
+    return successes
 
 
-def _run(words: Sequence[str]) -> None:
+def _run(words: Sequence[str]) -> bool:
     """Run a command as if it had been typed. An error is printed, and the next command runs all the same."""
     root = click.get_current_context().find_root()
     try:
@@ -42,6 +40,7 @@ def _run(words: Sequence[str]) -> None:
             exit_code = root.command.invoke(context)
     except Failure as failure:
         print_safely(suggestions.failure_text(failure), err=True)
-    else:
-        if exit_code not in (None, SUCCESS):
-            print_safely(f"The command ended with exit code {exit_code}.", err=True)
+        return False
+    if exit_code not in (None, SUCCESS):
+        print_safely(f"The command ended with exit code {exit_code}.", err=True)
+    return exit_code in (None, SUCCESS)
