@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.brokers.cordons import cordoned_log_dirs
+from kcli.brokers.offered import NOT_OFFERED
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, SettingChange, TopicPartition
@@ -38,7 +39,9 @@ class CordonChange(NamedTuple):
 def _has_cordons(admin: Admin) -> bool:
     try:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
-    except Refused:
+    except Refused as refused:
+        if refused.code not in NOT_OFFERED:
+            raise
         return False
     return levels.get(METADATA_VERSION, 0) >= FIRST_LEVEL_WITH_CORDONS
 

@@ -8,7 +8,8 @@ from tests.interference.site import CRASHED
 # A command that overwrites a change which it has seen must say so.
 REPORTED = "Somebody else"
 # What a command could not read, it may leave out of its plan or of the journal. It must say that, too.
-LEFT_OUT = re.compile("Stays: |cannot be undone")
+# A drain also works for a user who may not cordon the broker.
+LEFT_OUT = re.compile("Stays: |cannot be undone|is not cordoned")
 IDENTIFYING = ("Metadata", "DescribeCluster", "GET /v1/metadata/id")
 
 

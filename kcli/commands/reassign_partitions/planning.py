@@ -314,7 +314,7 @@ def write_and_execute(
     if admin is None or not (has_changes and _is_confirmed(admin, plan, plan_options)):
         if admin is not None:
             warn_of_throttles(admin)
-        if plan_options.plan_file is None:
+        if plan_options.plan_file is None and not plan_options.yes:
             dry_runs.mark_as_dry_run()
         return Report(_next_step(plan_options) if has_changes else "", data, failures)
     resume = () if plan_options.plan_file is None else ("apply", plan_options.plan_file)
