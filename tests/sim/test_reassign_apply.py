@@ -8,6 +8,7 @@ import pytest
 
 from kcli.client.model import ConfigResource, NewTopic, SettingChange
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
+from kcli.errors import Failure
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.plan.next_batch import Pace
 from kcli.reassignments.plan.throttles import FOLLOWER_RATE, FOLLOWERS
@@ -145,7 +146,14 @@ def test_a_plan_is_resumed_and_rolled_back_within_the_disks_and_with_its_throttl
         cluster.play(operator)
         assert replicas() == [target.replicas for target in after], "\n".join(operator.output)
         cluster.wait(4)
-    operator.roll_back(OPTIONS)
+    try:
+        operator.roll_back(OPTIONS)
+    except Failure as failure:
+        if f"{DATA} on broker {victim} would be" not in failure.message:
+            raise
+        # The restarted broker still has the files of replicas that left it meanwhile, and no response names them.
+        cluster.wait(4)
+        operator.roll_back(OPTIONS)
     cluster.play(operator)
     assert (operator.report.data["outcome"], replicas()) == ("done", [target.replicas for target in before])
     assert cluster.throttles() == {("2", FOLLOWER_RATE): "60000"}
