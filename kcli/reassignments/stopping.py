@@ -1,10 +1,10 @@
 """Stop moves in progress, whoever has started them: the loop of run.py, with the present replicas as its goal."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.model import Reassignment
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, RecordedReassignment, ReplicaKey, TargetReplicas
 from kcli.reassignments import journal, throttles
 from kcli.reassignments.journal import JOURNAL
@@ -23,10 +23,11 @@ class Stop(NamedTuple):
 
     run: Run
     history: Sequence[RecordedReassignment]
+    half_stopped: Collection[TopicPartition]
 
     def end(self, admin: Admin) -> throttles.ClearedThrottles:
         """Record which entries were stopped, and restore their throttles."""
-        cancelled = {*self.run.cancelled}
+        cancelled = {*self.run.cancelled, *(key for key in self.half_stopped if key not in self.run.state.failed)}
         for entry in self.history:
             keys = {target.key for target in entry.plan}
             if entry.outcome != "done" and not cancelled.isdisjoint(keys):
@@ -35,13 +36,31 @@ class Stop(NamedTuple):
         return self.run.cleared.together_with(throttles.release_entries(admin, self.history))
 
 
-def begin_stop(admin: Admin, moves: Sequence[Reassignment], relocating: Mapping[ReplicaKey, str]) -> Stop:
+def half_stopped_partitions(admin: Admin) -> list[TopicPartition]:
+    """The partitions whose move an interrupted stop has cancelled, without restoring the order of their replicas."""
+    orders = entries.orders_if_cancelled(journal.recent_entries(admin.cluster_id()))
+    topics = admin.describe_topics(sorted({topic for (topic, _), _ in orders})) if orders else ()
+    return [
+        (topic.name, row.id)
+        for topic in topics
+        for row in topic.partitions
+        if orders.get(((topic.name, row.id), topic.id)) == row.replicas
+    ]
+
+
+def begin_stop(
+    admin: Admin,
+    moves: Sequence[Reassignment],
+    relocating: Mapping[ReplicaKey, str],
+    half_stopped: Collection[TopicPartition] = (),
+) -> Stop:
     """Prepare to cancel these moves; `relocating` has the directories that replicas are leaving."""
     history = journal.recent_entries(admin.cluster_id())
-    names = sorted({move.topic for move in moves} | {topic for topic, _, _ in relocating})
+    staying = {*(replica[:2] for replica in relocating), *half_stopped}
+    names = sorted({move.topic for move in moves} | {topic for topic, _ in staying})
     topics = admin.describe_topics(names)
     replicas = {(topic.name, row.id): row.replicas for topic in topics for row in topic.partitions}
-    present = {key[:2]: replicas[key[:2]] for key in relocating if key[:2] in replicas}
+    present = {key: replicas[key] for key in staying if key in replicas}
     present |= {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
     # A cancellation changes the order of the replicas, and with it the preferred leader.
     targets = tuple(
@@ -56,4 +75,4 @@ def begin_stop(admin: Admin, moves: Sequence[Reassignment], relocating: Mapping[
     claims = throttle_claims.claims_of_listed_moves(moves, configs, {broker for _, _, broker in relocating})
     foreign_claims = {key: claims[key] for key in claims.keys() - entries.unreleased_claims(history).keys()}
     state = RunState(targets, Throttle(claims=foreign_claims, seen=configs))
-    return Stop(Run(admin, observer, goal, Decision(state), partitions=replicas.keys()), history)
+    return Stop(Run(admin, observer, goal, Decision(state), partitions=replicas.keys()), history, half_stopped)

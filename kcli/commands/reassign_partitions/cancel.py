@@ -14,7 +14,6 @@ from kcli.reassignments.journal import recent_entries, record_cancellation
 from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
 from kcli.reassignments.output import print_text, with_kafka_errors
 from kcli.reassignments.plan.partition_status import log_dir_statuses, replicas_if_cancelled
-from kcli.reassignments.run import Run
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, release_entries
 from kcli.report import Report
@@ -112,7 +111,9 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     """Cancel all reassignments in progress, whoever has started them: the partitions keep their former replicas."""
     moves = [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
     relocating = log_dir_moves_in_progress(admin)
+    half_stopped = stopping.half_stopped_partitions(admin)
     changes = [*_cancellations(moves), *_log_dir_cancellations(relocating)]
+    changes += [f"restore the order of the replicas of {render.name(key)}" for key in half_stopped]
     if dry_run:
         return dry_runs.report([*changes, "clear the throttles"] if changes else [])
     if not changes:
@@ -125,9 +126,11 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         f"  {move.topic}-{move.partition} stays on {','.join(map(str, replicas_if_cancelled(move)))}" for move in moves
     ]
     lines += [f"  {render.name(key[:2])} stays in {path} on broker {key[2]}" for key, path in relocating.items()]
-    subject = confirmation.Subject(admin, {move.topic for move in moves} | {topic for topic, _, _ in relocating})
+    lines += [f"  {render.name(key)} gets the former order of its replicas" for key in half_stopped]
+    topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
+    subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
     confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
-    stop = stopping.begin_stop(admin, moves, relocating)
+    stop = stopping.begin_stop(admin, moves, relocating, half_stopped)
     with StopRequests() as stop_requests:
         try:
             stop.run.complete(stop_requests, stopping.INTERVAL_MS)
@@ -135,12 +138,13 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
             raise Failure(
                 "Interrupted: partitions may still be moving", "Repeat the command.", stopped.exit_code
             ) from None
-        return _stop_report(stop.run, stop.end(admin), moves, relocating)
+        return _stop_report(stop, stop.end(admin), moves, relocating)
 
 
 def _stop_report(
-    run: Run, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
+    stop: stopping.Stop, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
 ) -> Report:
+    run = stop.run
     cancelled = run.cancelled & {(move.topic, move.partition) for move in moves}
     present_directories = {replica: path for replica, path in relocating.items() if replica[:2] in run.cancelled}
     refused = run.refused_cancellations
@@ -154,6 +158,8 @@ def _stop_report(
     text = render.cancelled(cancelled) if cancelled else ""
     if present_directories:
         text += f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n"
+    if reordered := [key for key in stop.half_stopped if key not in run.state.failed]:
+        text += f"Restored the order of the replicas of {count_of(len(reordered), 'partition')}.\n"
     text += f"{render.not_cancelled(refused)}\n" if refused else ""
     text += render.unthrottled(cleared.places) if cleared.data else ""
     # That the order of the replicas could not be restored does not undo a cancellation.

@@ -133,6 +133,21 @@ def former_orders(entries: Entries, present: Mapping[TopicPartition, Replicas]) 
     return {**present, **orders}
 
 
+def orders_if_cancelled(entries: Entries) -> dict[tuple[TopicPartition, str | None], Replicas]:
+    """The replicas of the unfinished moves whose cancellation changes their order, by partition and topic id."""
+    last = {target.key: (entry, target) for entry in reversed(entries) for target in entry.plan}
+    former = {row.key: row.replicas for entry in reversed(entries) for row in entry.former}
+    orders = {}
+    for key, (entry, target) in last.items():
+        before = former.get(key, ())
+        if entry.outcome in (None, "interrupted") and {*target.replicas} - {*before}:
+            # A moving partition lists its target first, and a cancellation only removes the new replicas.
+            order = tuple(broker for broker in dict.fromkeys((*target.replicas, *before)) if broker in before)
+            if order != before:
+                orders[key, (entry.topic_ids or {}).get(target.topic)] = order
+    return orders
+
+
 def unreleased_claims(entries: Entries) -> Claims:
     """For each throttle, the last claim that an entry still holds."""
     return {key: claim for entry in reversed(entries) for key, claim in entry.claims.items()}
