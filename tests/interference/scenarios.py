@@ -177,6 +177,12 @@ def _group_scenarios(tool, group, seen_by):
     ]
 
 
+def _of_any_group(subcommand, arguments):
+    given = (*ORDERS, reset("consumer-groups", "billing", 1))
+    other = Colleague("OffsetFetch", reset("consumer-groups", "billing", 3))
+    return Scenario(f"groups {subcommand}", f"groups {subcommand} {arguments}", other, given)
+
+
 def _streams_scenario(command, line):
     given = (*ORDERS, reset("consumer-groups", "app", 1))
     other = Colleague("OffsetFetch", reset("consumer-groups", "app", 3))
@@ -262,6 +268,8 @@ SCENARIOS = [
         Colleague("OffsetFetch", reset("consumer-groups", "twin", 3)),
         (*ORDERS, reset("consumer-groups", "billing", 1)),
     ),
+    _of_any_group("reset", "billing --to latest"),
+    _of_any_group("delete", "billing")._replace(topic=None),
     _streams_scenario("streams-groups", reset("streams-groups", "app", "--to-latest")),
     _streams_scenario("streams-groups", "streams-groups --delete --group app --delete-all-internal-topics")._replace(
         topic="app-totals-changelog", is_repeatable=False
