@@ -37,14 +37,16 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     notes = [active_error(name, state) for name, state in states.items() if request.execute]
     # A dry run includes the groups that still have members, so that it can be judged before they are stopped.
     committed = lookup.committed_offsets(admin, inactive if request.execute else (*inactive, *states), failed)
+    if request.all_topics:
+        pinned.add(key for keys in committed.values() for key in keys)
     if plans_of_file is None:
         partitions = _partitions(admin, request.topic, committed, failed, all_topics=request.all_topics)
     else:
         partitions = {name: tuple(plans_of_file.get(name, ())) for name in committed}
         notes += [render.no_plan_error(name) for name in committed if name not in plans_of_file]
+    pinned.add(key for keys in partitions.values() for key in keys)
     if not request.all_topics:
         reset_scope.require_partitions(admin, {key for keys in partitions.values() for key in keys})
-    pinned.add(key for keys in partitions.values() for key in keys)
     new_offsets = scenario.offsets(admin, partitions, committed, failed)
     without_record = scenario.without_record
     notes += [

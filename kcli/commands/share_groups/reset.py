@@ -38,10 +38,10 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
         partitions = tuple(plans_of_file.get(name, ()))
     else:
         partitions = reset_scope.partitions_of_topics(admin, request.topic) if request.topic else tuple(current)
+    pinned.add(partitions)
     reset_scope.require_partitions(admin, partitions)
     if request.scenario.to_current:
         _require_start_offsets(name, [key for key in partitions if key in current and current[key] is None])
-    pinned.add(partitions)
     committed = committed_starts(current)
     new_offsets = scenario.offsets(admin, {name: partitions}, {name: committed}, failed)[name]
     notes = resets.no_record_warnings(key for key in scenario.without_record if key in new_offsets)
