@@ -327,11 +327,11 @@ def stuck_rows(
     lag: GroupLag, stuck_partitions: Mapping[str, Sequence[StuckPartition]], cluster_options: Sequence[str]
 ) -> list[Row]:
     """Those partitions of `stuck_by_group` in which this group has not moved since."""
-    found = stuck_partitions.get(lag.group, ())
-    committed = {(row.topic, row.partition): row.committed for row in lag.partitions or ()} if found else {}
+    stuck_of_group = stuck_partitions.get(lag.group, ())
+    committed = {(row.topic, row.partition): row.committed for row in lag.partitions or ()} if stuck_of_group else {}
     return [
         stuck_render.data(stuck, cluster_options, sentences.count)
-        for stuck in found
+        for stuck in stuck_of_group
         if committed.get(stuck.place.partition) == stuck.place.offset
     ]
 

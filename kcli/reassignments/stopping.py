@@ -25,9 +25,14 @@ class Stop(NamedTuple):
     history: Sequence[RecordedReassignment]
     half_stopped: Collection[TopicPartition]
 
+    @property
+    def reordered(self) -> set[TopicPartition]:
+        """The half-stopped partitions whose replicas have their former order again."""
+        return {*self.half_stopped} - {*self.run.state.failed, *self.run.decision.skipped}
+
     def end(self, admin: Admin) -> throttles.ClearedThrottles:
         """Record which entries were stopped, and restore their throttles."""
-        cancelled = {*self.run.cancelled, *(key for key in self.half_stopped if key not in self.run.state.failed)}
+        cancelled = {*self.run.cancelled, *self.reordered}
         for entry in self.history:
             keys = {target.key for target in entry.plan}
             if entry.outcome != "done" and not cancelled.isdisjoint(keys):
@@ -56,6 +61,8 @@ def begin_stop(
 ) -> Stop:
     """Prepare to cancel these moves; `relocating` has the directories that replicas are leaving."""
     history = journal.recent_entries(admin.cluster_id())
+    if half_stopped:  # somebody else may have changed them during the prompt
+        half_stopped = {*half_stopped} & {*half_stopped_partitions(admin)}
     staying = {*(replica[:2] for replica in relocating), *half_stopped}
     names = sorted({move.topic for move in moves} | {topic for topic, _ in staying})
     topics = admin.describe_topics(names)

@@ -158,8 +158,8 @@ def _stop_report(
     text = render.cancelled(cancelled) if cancelled else ""
     if present_directories:
         text += f"Cancelled {count_of(len(present_directories), 'move')} between log directories.\n"
-    if reordered := [key for key in stop.half_stopped if key not in run.state.failed]:
-        text += f"Restored the order of the replicas of {count_of(len(reordered), 'partition')}.\n"
+    if stop.reordered:
+        text += f"Restored the order of the replicas of {count_of(len(stop.reordered), 'partition')}.\n"
     text += f"{render.not_cancelled(refused)}\n" if refused else ""
     text += render.unthrottled(cleared.places) if cleared.data else ""
     # That the order of the replicas could not be restored does not undo a cancellation.

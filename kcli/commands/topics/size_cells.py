@@ -51,12 +51,12 @@ class TopicSize(NamedTuple):
 
 
 def total_size(partitions: Sequence[PartitionSize]) -> TopicSize:
-    def known(values: Sequence[int | None]) -> list[int] | None:
+    def if_all_known(values: Sequence[int | None]) -> list[int] | None:
         return None if None in values else [value for value in values if value is not None]
 
-    records = known([size.records for size in partitions])
-    stored = known([size.bytes for size in partitions])
-    writes = known([size.last_write_ms for size in partitions])
+    records = if_all_known([size.records for size in partitions])
+    stored = if_all_known([size.bytes for size in partitions])
+    writes = if_all_known([size.last_write_ms for size in partitions])
     return TopicSize(
         records=None if records is None else sum(records),
         bytes=None if stored is None else sum(stored),
