@@ -1,7 +1,7 @@
-# Three nodes, each broker and controller: docker compose -f docs/compose.yaml up
-# This machine finds them at localhost:9092, :9093 and :9094, other containers at kafka-1:9092 and so on.
+# Three combined broker and controller nodes: docker compose -f docs/compose.yaml up
+# Clients on the host connect to localhost:9092, :9093 and :9094; other containers to kafka-1:9092, kafka-2:9092 and kafka-3:9092.
 x-node: &node
-  build: ..  # not with apache/kafka:4.4.0, which does the same with the rest
+  build: ..  # to run apache/kafka:4.4.0 instead, remove this line and change the image
   image: kcli-kafka
 
 x-environment: &all

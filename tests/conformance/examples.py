@@ -13,7 +13,7 @@ from tests.conformance.checks import Bench
 from tests.conformance.programs import BUILD_S, SOURCES, built, program
 from tests.support.pages import ROOT, code_blocks, named_files
 
-GUIDE = (ROOT / "docs/guides/test-your-application.md").read_text()
+GUIDE = (ROOT / "docs/guides/test-in-other-languages.md").read_text()
 
 
 class Example(NamedTuple):

@@ -130,7 +130,7 @@ def removed(host: Host, directory: str, *, answers: bool) -> str:
     remaining = ", ".join((directory, *(path for path in host.directories if not path.startswith(f"{directory}/"))))
     if answers:
         return f"{host.name} has left the cluster. On its disks remain: {remaining}\n"
-    return f"{host.name} has left the cluster. If it comes back, see docs/guides/hosts.md, 'A host is lost'.\n"
+    return f"{host.name} has left the cluster. If it comes back, see docs/guides/hosts.md, 'Replace a failed host'.\n"
 
 
 def planned_data(changes: Mapping[str, HostChange], votes: VoterChanges) -> object:

@@ -34,7 +34,7 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
                     f"Controller {offline[0]} is offline, and this cluster has not changed its controllers before: for "
                     "the first time all of them have to run.",
                     "Start it; or, if its host is lost for good, give another machine its name, and run kcli hosts up. "
-                    "See docs/guides/hosts.md, 'A host is lost'",
+                    "See docs/guides/hosts.md, 'Replace a failed host'",
                 )
             if time.monotonic() >= deadline:
                 raise Failure(

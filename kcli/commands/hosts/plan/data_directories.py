@@ -71,7 +71,7 @@ def _dropped(cluster: HostsCluster, host: Host, path: str, directory: DataDirect
         return []
     return [
         f"{path} holds {data} of node {(directory.meta or {}).get('node.id')}, and the description does not name it: "
-        "the cluster would lose them. To move data to another disk, see docs/guides/hosts.md, 'Other disks'"
+        "the cluster would lose them. See docs/guides/hosts.md, 'Move data to another disk'"
     ]
 
 
