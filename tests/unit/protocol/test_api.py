@@ -123,7 +123,7 @@ def test_generated_messages_are_current() -> None:
     except Unavailable as error:
         pytest.skip(str(error))
     by_hand = {generate_messages.TARGET / f"{name}.py" for name in ("by_hand", *(api[0] for api in BY_HAND.values()))}
-    assert set(generate_messages.TARGET.glob("[a-z]*.py")) == {*written, *by_hand}
+    assert set(generate_messages.TARGET.glob("[a-z]*.py")) - written.keys() == by_hand
     for path, text in written.items():
         assert path.read_text() == text, path.name
 
