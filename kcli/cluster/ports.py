@@ -16,14 +16,15 @@ from typing import Any, NamedTuple
 from kcli.client.transport.deadlines import Deadline, receive, send
 from kcli.cluster.node_settings import FIRST_CONNECTION_PORT
 from kcli.errors import Failure
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.frames import RequestHeader, request_frame
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 RESPONSE_S = 1.0
 # ApiVersions version 0, correlation id 0. No fault rule applies to its client id.
-API_VERSIONS = request_frame(RequestHeader(18, 0, 0, CONTROL_CLIENT_ID), b"")
+API_VERSIONS = request_frame(RequestHeader(ApiKey.API_VERSIONS, 0, 0, CONTROL_CLIENT_ID), b"")
 # DescribeCluster version 0, as above, without the authorized operations.
-DESCRIBE_CLUSTER = request_frame(RequestHeader(60, 0, 0, CONTROL_CLIENT_ID), bytes(2))
+DESCRIBE_CLUSTER = request_frame(RequestHeader(ApiKey.DESCRIBE_CLUSTER, 0, 0, CONTROL_CLIENT_ID), bytes(2))
 MAX_RESPONSE_BYTES = 1 << 20
 LISTEN, TIME_WAIT = "0A", "06"  # states in /proc/net/tcp
 FIRST_FREE_PORT = 10_000

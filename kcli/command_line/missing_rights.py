@@ -9,9 +9,9 @@ from dataclasses import fields, is_dataclass
 from typing import Any, NamedTuple
 
 from kcli.client.model import acls
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 
-METADATA, FIND_COORDINATOR, INIT_PRODUCER_ID = 3, 10, 22
 ERROR_FIELDS = ("error_code", "partition_error_code")
 RESOURCE_KINDS = {
     ErrorCode.TOPIC_AUTHORIZATION_FAILED: "TOPIC",
@@ -23,33 +23,117 @@ RESOURCE_KINDS = {
 # The rights that requests need on each kind of resource: the API keys by operation.
 API_KEYS: Mapping[str, Mapping[str, tuple[int, ...]]] = {
     "TOPIC": {
-        "READ": (1, 8, 28, 47, 61, 78, 79, 91, 92),
-        "WRITE": (0, 24),
-        "CREATE": (19,),
-        "DELETE": (20, 21),
-        "ALTER": (37,),
-        "DESCRIBE": (2, 3, 9, 23, 68, 69, 75, 76, 77, 88, 89, 90),
-        "DESCRIBE_CONFIGS": (32,),
-        "ALTER_CONFIGS": (33, 44),
+        "READ": (
+            ApiKey.FETCH,
+            ApiKey.OFFSET_COMMIT,
+            ApiKey.TXN_OFFSET_COMMIT,
+            ApiKey.OFFSET_DELETE,
+            ApiKey.DESCRIBE_PRODUCERS,
+            ApiKey.SHARE_FETCH,
+            ApiKey.SHARE_ACKNOWLEDGE,
+            ApiKey.ALTER_SHARE_GROUP_OFFSETS,
+            ApiKey.DELETE_SHARE_GROUP_OFFSETS,
+        ),
+        "WRITE": (ApiKey.PRODUCE, ApiKey.ADD_PARTITIONS_TO_TXN),
+        "CREATE": (ApiKey.CREATE_TOPICS,),
+        "DELETE": (ApiKey.DELETE_TOPICS, ApiKey.DELETE_RECORDS),
+        "ALTER": (ApiKey.CREATE_PARTITIONS,),
+        "DESCRIBE": (
+            ApiKey.LIST_OFFSETS,
+            ApiKey.METADATA,
+            ApiKey.OFFSET_FETCH,
+            ApiKey.OFFSET_FOR_LEADER_EPOCH,
+            ApiKey.CONSUMER_GROUP_HEARTBEAT,
+            ApiKey.CONSUMER_GROUP_DESCRIBE,
+            ApiKey.DESCRIBE_TOPIC_PARTITIONS,
+            ApiKey.SHARE_GROUP_HEARTBEAT,
+            ApiKey.SHARE_GROUP_DESCRIBE,
+            ApiKey.STREAMS_GROUP_HEARTBEAT,
+            ApiKey.STREAMS_GROUP_DESCRIBE,
+            ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS,
+        ),
+        "DESCRIBE_CONFIGS": (ApiKey.DESCRIBE_CONFIGS,),
+        "ALTER_CONFIGS": (ApiKey.ALTER_CONFIGS, ApiKey.INCREMENTAL_ALTER_CONFIGS),
     },
     "GROUP": {
-        "READ": (8, 11, 12, 13, 14, 25, 28, 68, 76, 78, 79, 88, 91, 93),
-        "DELETE": (42, 47, 92),
-        "DESCRIBE": (9, 10, 15, 69, 77, 89, 90),
-        "DESCRIBE_CONFIGS": (32,),
-        "ALTER_CONFIGS": (33, 44),
+        "READ": (
+            ApiKey.OFFSET_COMMIT,
+            ApiKey.JOIN_GROUP,
+            ApiKey.HEARTBEAT,
+            ApiKey.LEAVE_GROUP,
+            ApiKey.SYNC_GROUP,
+            ApiKey.ADD_OFFSETS_TO_TXN,
+            ApiKey.TXN_OFFSET_COMMIT,
+            ApiKey.CONSUMER_GROUP_HEARTBEAT,
+            ApiKey.SHARE_GROUP_HEARTBEAT,
+            ApiKey.SHARE_FETCH,
+            ApiKey.SHARE_ACKNOWLEDGE,
+            ApiKey.STREAMS_GROUP_HEARTBEAT,
+            ApiKey.ALTER_SHARE_GROUP_OFFSETS,
+            ApiKey.STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE,
+        ),
+        "DELETE": (ApiKey.DELETE_GROUPS, ApiKey.OFFSET_DELETE, ApiKey.DELETE_SHARE_GROUP_OFFSETS),
+        "DESCRIBE": (
+            ApiKey.OFFSET_FETCH,
+            ApiKey.FIND_COORDINATOR,
+            ApiKey.DESCRIBE_GROUPS,
+            ApiKey.CONSUMER_GROUP_DESCRIBE,
+            ApiKey.SHARE_GROUP_DESCRIBE,
+            ApiKey.STREAMS_GROUP_DESCRIBE,
+            ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS,
+        ),
+        "DESCRIBE_CONFIGS": (ApiKey.DESCRIBE_CONFIGS,),
+        "ALTER_CONFIGS": (ApiKey.ALTER_CONFIGS, ApiKey.INCREMENTAL_ALTER_CONFIGS),
     },
     "CLUSTER": {
-        "ALTER": (27, 30, 31, 34, 43, 45, 51, 57, 64, 80, 81, 94),
-        "DESCRIBE": (29, 35, 46, 50, 55, 10714),
-        "DESCRIBE_CONFIGS": (32, 48, 74),
-        "ALTER_CONFIGS": (33, 44, 49),
-        # Before Kafka 3.0, Produce (0) needed this right, too.
-        "IDEMPOTENT_WRITE": (0, INIT_PRODUCER_ID),
-        "CLUSTER_ACTION": (10, 24, 83, 84, 85, 86, 87),
+        "ALTER": (
+            ApiKey.WRITE_TXN_MARKERS,
+            ApiKey.CREATE_ACLS,
+            ApiKey.DELETE_ACLS,
+            ApiKey.ALTER_REPLICA_LOG_DIRS,
+            ApiKey.ELECT_LEADERS,
+            ApiKey.ALTER_PARTITION_REASSIGNMENTS,
+            ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
+            ApiKey.UPDATE_FEATURES,
+            ApiKey.UNREGISTER_BROKER,
+            ApiKey.ADD_RAFT_VOTER,
+            ApiKey.REMOVE_RAFT_VOTER,
+            ApiKey.UNREGISTER_CONTROLLER,
+        ),
+        "DESCRIBE": (
+            ApiKey.DESCRIBE_ACLS,
+            ApiKey.DESCRIBE_LOG_DIRS,
+            ApiKey.LIST_PARTITION_REASSIGNMENTS,
+            ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
+            ApiKey.DESCRIBE_QUORUM,
+            ApiKey.READ_TELEMETRY,
+        ),
+        "DESCRIBE_CONFIGS": (ApiKey.DESCRIBE_CONFIGS, ApiKey.DESCRIBE_CLIENT_QUOTAS, ApiKey.LIST_CONFIG_RESOURCES),
+        "ALTER_CONFIGS": (ApiKey.ALTER_CONFIGS, ApiKey.INCREMENTAL_ALTER_CONFIGS, ApiKey.ALTER_CLIENT_QUOTAS),
+        # Before Kafka 3.0, Produce needed this right, too.
+        "IDEMPOTENT_WRITE": (ApiKey.PRODUCE, ApiKey.INIT_PRODUCER_ID),
+        "CLUSTER_ACTION": (
+            ApiKey.FIND_COORDINATOR,
+            ApiKey.ADD_PARTITIONS_TO_TXN,
+            ApiKey.INITIALIZE_SHARE_GROUP_STATE,
+            ApiKey.READ_SHARE_GROUP_STATE,
+            ApiKey.WRITE_SHARE_GROUP_STATE,
+            ApiKey.DELETE_SHARE_GROUP_STATE,
+            ApiKey.READ_SHARE_GROUP_STATE_SUMMARY,
+        ),
     },
-    "TRANSACTIONAL_ID": {"WRITE": (0, 22, 24, 25, 26, 28), "DESCRIBE": (10, 65)},
-    "USER": {"CREATE_TOKENS": (38,)},
+    "TRANSACTIONAL_ID": {
+        "WRITE": (
+            ApiKey.PRODUCE,
+            ApiKey.INIT_PRODUCER_ID,
+            ApiKey.ADD_PARTITIONS_TO_TXN,
+            ApiKey.ADD_OFFSETS_TO_TXN,
+            ApiKey.END_TXN,
+            ApiKey.TXN_OFFSET_COMMIT,
+        ),
+        "DESCRIBE": (ApiKey.FIND_COORDINATOR, ApiKey.DESCRIBE_TRANSACTIONS),
+    },
+    "USER": {"CREATE_TOKENS": (ApiKey.CREATE_DELEGATION_TOKEN,)},
 }
 OPERATIONS = {(kind, key): name for kind, rows in API_KEYS.items() for name, keys in rows.items() for key in keys}
 NAME_FIELDS = {
@@ -98,7 +182,7 @@ class MissingRights:
 
     def on_response(self, api_key: int, response: Any, read_request: Callable[[], Any]) -> None:
         """Note the refusals in a response. `read_request` decodes the request, which is seldom needed."""
-        if api_key == METADATA:
+        if api_key == ApiKey.METADATA:
             self._topic_names |= {topic.topic_id: topic.name for topic in response.topics if topic.name}
             self._requested_topics |= {topic.name: None for topic in read_request().topics or () if topic.name}
             self._missing_topics |= {
@@ -114,20 +198,20 @@ class MissingRights:
         `messages` has the part of the response with the error code, the parts around it, and the request.
         """
         if kind == "CLUSTER":
-            if api_key == INIT_PRODUCER_ID and self._purpose == "WRITE" and self._requested_topics:
+            if api_key == ApiKey.INIT_PRODUCER_ID and self._purpose == "WRITE" and self._requested_topics:
                 # The right to write to a topic includes IDEMPOTENT_WRITE.
                 yield from (MissingRight("WRITE", "TOPIC", name) for name in self._requested_topics)
             else:
                 yield MissingRight(OPERATIONS.get((kind, api_key), "CLUSTER_ACTION"), kind, acls.CLUSTER)
             return
         purpose = self._topic_purpose if kind == "TOPIC" else self._purpose
-        is_lookup = api_key in (METADATA, FIND_COORDINATOR) and purpose in acls.OPERATIONS[kind]
+        is_lookup = api_key in (ApiKey.METADATA, ApiKey.FIND_COORDINATOR) and purpose in acls.OPERATIONS[kind]
         operation = purpose if is_lookup else OPERATIONS.get((kind, api_key), "DESCRIBE")
         for name in self._resource_names(kind, messages):
-            if api_key != METADATA or name not in self._missing_topics:
+            if api_key != ApiKey.METADATA or name not in self._missing_topics:
                 yield MissingRight(operation, kind, name)
             # The topic may exist, and be hidden.
-            if api_key == METADATA and messages[-1].allow_auto_topic_creation:
+            if api_key == ApiKey.METADATA and messages[-1].allow_auto_topic_creation:
                 yield MissingRight("CREATE", kind, name)
 
     def _resource_names(self, kind: str, messages: tuple[Any, ...]) -> list[str | None]:

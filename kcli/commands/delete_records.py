@@ -14,7 +14,7 @@ from kcli.changes.execution import Change, carry_out
 from kcli.changes.resources import ClusterResources, Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
-from kcli.client.model.offsets import EARLIEST, LATEST, LogPosition, RecordDeletion
+from kcli.client.model.offsets import LogPosition, RecordDeletion
 from kcli.command_line import confirmation, options
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.options import Given
@@ -28,6 +28,7 @@ from kcli.topics.plan import internal_topics
 from kcli.topics.plan import offsets as plan
 from kcli.topics.render import offsets as render
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 EXAMPLES = """
     echo '{"partitions": [{"topic": "orders", "partition": 0, "offset": 100}], "version": 1}' > records.json

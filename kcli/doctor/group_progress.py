@@ -9,7 +9,6 @@ from collections.abc import Iterable, Mapping
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan.consumer_groups import CONSOLE_CONSUMER, OLD_MS
 from kcli.errors import Refused
@@ -17,6 +16,7 @@ from kcli.groups import lookup, unread_records
 from kcli.groups.plan.stuck import GroupOffsets
 from kcli.groups.plan.unread_records import KnownLog, count_unread
 from kcli.groups.stuck import stuck_partitions
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 MAX_PARTITIONS_READ = 200  # each response has up to 64 kB
 Failed = dict[FailedItem, Refused]

@@ -10,7 +10,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.moves import LogDirectory
-from kcli.client.model.offsets import LATEST, MAX_TIMESTAMP, LogPosition
+from kcli.client.model.offsets import LogPosition
 from kcli.client.model.quotas import CLIENT, USER, Entity
 from kcli.client.transport import parallel
 from kcli.doctor import processes
@@ -30,6 +30,7 @@ from kcli.reassignments.rates import write_rates
 from kcli.topics.plan import transactions
 from kcli.topics.plan.selection import MIN_ISR, combine_descriptions
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import LATEST, MAX_TIMESTAMP
 
 OFFSETS_TOPIC = "__consumer_offsets"
 HANGING_MINUTES = 15  # transaction.max.timeout.ms: no coordinator keeps a transaction open for longer

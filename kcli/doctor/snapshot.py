@@ -22,6 +22,7 @@ from kcli.doctor.model import NO_EARLIER_SNAPSHOTS, EarlierSnapshots, Snapshot
 from kcli.doctor.plan.layout import replica_layout
 from kcli.errors import Failure, Refused
 from kcli.reassignments.policy import standing_policy
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 
 # A broker that does not answer must not delay what the others report.
@@ -50,7 +51,6 @@ BROKER_PARTS = frozenset(
     {plan.GROUPS, plan.TRANSACTIONS, plan.DIRECTORIES, plan.SETTINGS, plan.CLOCKS, plan.RATES, plan.TOPIC_USE}
 )
 # Apache Kafka got the first two of these APIs together, in 1.0.
-CREATE_PARTITIONS, DESCRIBE_LOG_DIRS, ALTER_PARTITION_REASSIGNMENTS = 37, 35, 45
 
 
 class _Answer(NamedTuple):
@@ -128,7 +128,9 @@ def _hidden_replicas(snapshot: Snapshot) -> tuple[str, ...]:
     if any(not partition.replicas for _, partition in snapshot.partitions):
         return plan.REPLICAS, plan.PLACEMENT
     places_replicas_itself = any(
-        CREATE_PARTITIONS in apis and DESCRIBE_LOG_DIRS not in apis and ALTER_PARTITION_REASSIGNMENTS not in apis
+        ApiKey.CREATE_PARTITIONS in apis
+        and ApiKey.DESCRIBE_LOG_DIRS not in apis
+        and ApiKey.ALTER_PARTITION_REASSIGNMENTS not in apis
         for apis in snapshot.versions.values()
     )
     return (plan.PLACEMENT,) if places_replicas_itself else ()

@@ -5,12 +5,12 @@ from collections.abc import Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import Topic
 from kcli.client.model.groups import SHARE_TYPE, FailedItem
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.doctor.model import TopicUse
 from kcli.errors import Refused
 from kcli.groups import lookup
 from kcli.groups.plan.groups import only_consumer_groups
 from kcli.topics.plan.internal_topics import is_internal
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Failed = dict[FailedItem, Refused]
 

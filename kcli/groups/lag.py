@@ -11,7 +11,7 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
-from kcli.client.model.offsets import EARLIEST, LATEST, MAX_TIMESTAMP, LogPosition
+from kcli.client.model.offsets import LogPosition
 from kcli.command_line import options
 from kcli.errors import Failure, Refused
 from kcli.groups import stuck, unread_records
@@ -22,6 +22,7 @@ from kcli.groups.plan.unread_records import KnownLog
 from kcli.text.spelling import did_you_mean
 from kcli.topics.plan.selection import topic_matcher
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
 # Characters of regular expressions, which are rare in the names of groups.
 EXPRESSION = re.compile(r"[*+?|^$\\()\[\]{}]")

@@ -13,7 +13,6 @@ from kcli.client.model.groups import (
     GroupMember,
     ShareStart,
 )
-from kcli.client.model.offsets import LATEST
 from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import options, unknown
 from kcli.errors import Refused
@@ -23,6 +22,7 @@ from kcli.groups.render import overview as render
 from kcli.groups.render.overview import GroupOverview, PartitionRow
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import LATEST
 
 OFFSETS, MEMBERS, STATE = "offsets", "members", "state"
 

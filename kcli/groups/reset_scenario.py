@@ -5,13 +5,13 @@ from collections.abc import Collection, Mapping, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.command_line import options
 from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import Failure
 from kcli.groups import lookup
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 # The partitions of each group.
 Partitions = Mapping[str, Sequence[TopicPartition]]

@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import EARLIEST, LATEST, Place
+from kcli.client.model.offsets import Place
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
 from kcli.client.transport import request_trace
 from kcli.errors import Failure, Refused
@@ -13,6 +13,7 @@ from kcli.groups.plan import stuck as plan
 from kcli.groups.plan.stuck import RecordOutline, Standstill, StuckPartition
 from kcli.records.serialization import KEY, VALUE, Headers, framing
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 MAX_PLACES = 50  # that are examined; each request returns at least a batch for each
 # Large records come one in a response. So many rounds of requests read those before a place, and so many all.

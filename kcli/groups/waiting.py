@@ -5,7 +5,6 @@ from typing import TypeVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import EARLIEST
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.own_client import connect_to_running
@@ -17,6 +16,7 @@ from kcli.groups.plan.waiting import GroupState, LogEntry
 from kcli.text.units import count_of
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records import batch, body, control
+from kcli_protocol.special_timestamps import EARLIEST
 
 K = TypeVar("K")
 V = TypeVar("V")

@@ -12,7 +12,6 @@ from kcli.changes.execution import Delivery, pauses
 from kcli.changes.outcomes import UNKNOWN
 from kcli.changes.resources import ClusterResources, Errors, Resources
 from kcli.client.admin import Admin
-from kcli.client.model.offsets import LATEST
 from kcli.command_line.progress import print_message
 from kcli.errors import FAILED, SUCCESS, Failure, few_lines
 from kcli.manifests import files, journal, render, replicas
@@ -25,6 +24,7 @@ from kcli.manifests.plan import diff, undo
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.topics.record_counts import count_records_before
+from kcli_protocol.special_timestamps import LATEST
 
 # A batch has about this many values. The client cuts it into requests that controllers accept.
 BATCH_FIELDS = 10_000

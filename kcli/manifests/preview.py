@@ -8,7 +8,6 @@ from itertools import groupby
 from kcli.access import authorizer
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
-from kcli.client.model.offsets import LATEST
 from kcli.command_line.options import now_ms
 from kcli.errors import Failure, Refused
 from kcli.manifests import activity, render, replicas
@@ -26,6 +25,7 @@ from kcli.topics.plan.retention import RETENTION
 from kcli.topics.plan.selection import MIN_ISR
 from kcli.topics.record_counts import count_records_before
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import LATEST
 
 SETTINGS_STEPS = (Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
 DISRUPTIVE_STEPS = (Step.ADD_PARTITIONS, Step.DELETE_TOPICS)

@@ -12,7 +12,6 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Quorum, Reassignment, Setting, Topic, TopicPartition
 from kcli.client.model.groups import FailedItem, Group
 from kcli.client.model.moves import LogDirectory
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.errors import Refused, Unreachable
 from kcli.groups import unread_records
 from kcli.groups.plan import groups as groups_plan
@@ -21,6 +20,7 @@ from kcli.monitor.broker_metrics import BrokerMetricsReader
 from kcli.monitor.state import Disk, Poll
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 SLOW_INTERVAL_MS = 60_000  # between requests for settings and log starts, which rarely change
 MAX_PARTITIONS_READ = 100  # partitions that a poll reads records of: for the groups that lag the most

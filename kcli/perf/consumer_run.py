@@ -16,7 +16,6 @@ from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.group.group_reader import GroupReader
 from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
-from kcli.client.pipeline.api_versions import EARLIEST, LATEST
 from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.client.pipeline.meter import CLIENT, Measurements
@@ -26,6 +25,7 @@ from kcli.errors import Failure
 from kcli.perf.model import Latencies, StatsWindow
 from kcli_protocol.records import fast_reader
 from kcli_protocol.records.batch import NONE, crc32c, header
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 MAX_WAIT_MS = 500.0
 POLL_RECORDS = 500  # records in a poll of Kafka's consumer: its tool counts whole polls

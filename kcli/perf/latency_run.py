@@ -8,7 +8,6 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
-from kcli.client.pipeline.api_versions import LATEST
 from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
 from kcli.client.pipeline.encoding import Headers
 from kcli.client.pipeline.network import Network
@@ -18,6 +17,7 @@ from kcli.errors import Failure
 from kcli.perf.model import Latencies
 from kcli.perf.producer_run import wait_for_topics
 from kcli_protocol.records.batch import Record
+from kcli_protocol.special_timestamps import LATEST
 
 PATIENCE_MS = 60_000.0  # how long to wait for a record
 _LETTERS = bytes(65 + value % 26 for value in range(256))

@@ -12,7 +12,6 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
-from kcli.client.pipeline.api_versions import LATEST
 from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch
@@ -25,6 +24,7 @@ from kcli.perf.payloads import random_letters
 from kcli.perf.plan import Pace
 from kcli.perf.producer_run import brokers_failure, wait_for_topics
 from kcli_protocol.records.batch import crc32c
+from kcli_protocol.special_timestamps import LATEST
 
 STAMP = struct.Struct(">q")
 STEP_MS = 1.0  # how long to wait for one side before checking the other

@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
-from kcli.client.model.offsets import EARLIEST, EARLIEST_LOCAL, LATEST, LogPosition
+from kcli.client.model.offsets import LogPosition
 from kcli.reassignments import queries
 from kcli.reassignments.plan.rates import (
     MIN_SAMPLED_BYTES,
@@ -15,6 +15,7 @@ from kcli.reassignments.plan.rates import (
     window_rate,
     write_rate,
 )
+from kcli_protocol.special_timestamps import EARLIEST, EARLIEST_LOCAL, LATEST
 
 WINDOW_MS = 3_600_000
 # The time between two samples of a log.

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 
 from kcli.client.admin import Admin
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.errors import Refused
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
 def count_records_before(admin: Admin, times_ms: Mapping[str, int]) -> dict[str, int]:

@@ -9,13 +9,14 @@ from typing import TypeVar
 from kcli.client.admin import Admin
 from kcli.client.model import Topic
 from kcli.client.model.groups import SHARE_TYPE
-from kcli.client.model.offsets import EARLIEST, LATEST, LogPosition
+from kcli.client.model.offsets import LogPosition
 from kcli.client.transport import request_trace
 from kcli.command_line import confirmation
 from kcli.errors import ClusterChanged, Failure, Refused, few_of
 from kcli.topics.record_counts import count_records_before
 from kcli.topics.render import topics as render
 from kcli_protocol.errors import Rejected
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Result = TypeVar("Result")
 TIMEOUT_MS = 5000

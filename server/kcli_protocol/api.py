@@ -13,6 +13,7 @@ from functools import cache
 from importlib import import_module
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.codec import Decoder, Encoder, Scatterer, decoder, encoder, scatterer
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -20,11 +21,10 @@ from kcli_protocol.long_messages import ROWS, Portions, read_with_pauses, write_
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.schema import Field, Rows, Struct
 
-API_VERSIONS = 18
 # Structs that a long response repeats: a thousand topics have 35,000 settings, and most topics have the same ones.
 ALIKE = frozenset({"DescribeConfigsResourceResult"})
 # Versions in the schema that Kafka 4.4 serves only with unstable.api.versions.enable: InitProducerId 6 (KIP-939).
-NEWEST_STABLE = {22: 5}
+NEWEST_STABLE = {ApiKey.INIT_PRODUCER_ID: 5}
 
 
 def decode_request(api_key: int, version: int, buffer: Buffer, at: int = 0) -> Any:
@@ -82,7 +82,7 @@ def header_versions(api_key: int, version: int) -> tuple[int, int]:
     """
     flexible = version >= _api(api_key)[4]
     # The client does not know the supported versions before this response, so its header never has tags (KIP-511).
-    return (2 if flexible else 1), int(flexible and api_key != API_VERSIONS)
+    return (2 if flexible else 1), int(flexible and api_key != ApiKey.API_VERSIONS)
 
 
 def served_versions(api_key: int) -> tuple[int, int]:

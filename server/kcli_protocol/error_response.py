@@ -9,6 +9,7 @@ from dataclasses import fields
 from importlib import import_module
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.schema import Rows
@@ -19,7 +20,7 @@ ALIASES = {"topic": "name", "topic_name": "name", "user": "name", "partition": "
            "partition_id": "index"}  # fmt: skip
 KEYS = {"name", "index", "topic_id", "group_id", "key", "transactional_id", "resource_type", "resource_name",
         "producer_id", "entity"}  # fmt: skip
-BOTH = (43, 45)  # ElectLeaders and AlterPartitionReassignments have a code at the top, and in each row
+BOTH = (ApiKey.ELECT_LEADERS, ApiKey.ALTER_PARTITION_REASSIGNMENTS)  # have a code at the top, and in each row
 # Fields that are -1 if there is an error, as their default could be a real value.
 UNKNOWN = frozenset(("base_offset", "high_watermark", "low_watermark", "committed_offset", "node_id", "port",
                      "producer_epoch"))  # fmt: skip
@@ -28,7 +29,6 @@ NULL = frozenset(("protocol_name", "entries"))  # null if there is an error, whe
 BARE = {"[]string": ("name", "group_id", "key", "transactional_id"), "[]int32": ("index",)}
 # A session forgets these partitions, so the response has no rows for them.
 FORGOTTEN = "forgotten_topics_data"
-ALTER_REPLICA_LOG_DIRS, DESCRIBE_LOG_DIRS, ALTER_USER_SCRAM_CREDENTIALS = 34, 35, 51
 
 
 def refusal(key: int, version: int, request: Any, code: ErrorCode, message: str | None) -> Any | None:
@@ -51,7 +51,7 @@ def refusal(key: int, version: int, request: Any, code: ErrorCode, message: str 
 def has_error_rows(key: int, version: int) -> bool:
     """Whether the rows of a request can have errors of their own. Those of DescribeLogDirs belong to directories."""
     schema: Rows = import_module(f"kcli_protocol.messages.{ALL[key][0]}").SCHEMA
-    return key != DESCRIBE_LOG_DIRS and _coded_rows(schema, f"{ALL[key][1]}Response", version) is not None
+    return key != ApiKey.DESCRIBE_LOG_DIRS and _coded_rows(schema, f"{ALL[key][1]}Response", version) is not None
 
 
 def refused_rows(
@@ -67,9 +67,9 @@ def refused_rows(
     assert rows is not None, ALL[key]
     array, struct = rows
     request_rows = _request_rows(schema, f"{ALL[key][1]}Request", version, request)
-    if key == ALTER_REPLICA_LOG_DIRS:
+    if key == ApiKey.ALTER_REPLICA_LOG_DIRS:
         request_rows = [topic for directory in request_rows for topic in directory["rows"]]
-    elif key == ALTER_USER_SCRAM_CREDENTIALS:
+    elif key == ApiKey.ALTER_USER_SCRAM_CREDENTIALS:
         request_rows = list({row["name"]: row for row in request_rows}.values())
     return array, [_echo(module, struct, version, row, code, message, innermost) for row in request_rows]
 

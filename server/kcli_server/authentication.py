@@ -14,6 +14,7 @@ from collections.abc import Awaitable, Callable
 from struct import Struct
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
 from kcli_protocol.error_response import refusal
 from kcli_protocol.errors import ErrorCode
@@ -32,7 +33,6 @@ from kcli_server.security import certificate_names
 from kcli_server.security.listener_access import ListenerAccess
 from kcli_server.security.sasl_mechanisms import AuthenticatedUser, Bearer, Gssapi, Mechanism, Plain, Reply, Scram
 
-API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE = 18, 17, 36
 LOG_IN_SECONDS = 60  # from the connection to the end of its log-in
 MIN_REPEAT_MS = 1_000  # between two log-ins of a connection
 FIRST_TIME, REPEATED = "during authentication", "during re-authentication"  # in messages to clients
@@ -128,7 +128,7 @@ class LogIn:
         if (
             not self._expires_ms
             or len(frame) < dispatch.START.size
-            or dispatch.START.unpack_from(frame)[0] != SASL_HANDSHAKE
+            or dispatch.START.unpack_from(frame)[0] != ApiKey.SASL_HANDSHAKE
         ):
             return False
         now_ms = self._clock.now_ms()
@@ -143,14 +143,14 @@ class LogIn:
     def _negotiate(self, frame: memoryview) -> Answer:
         key = dispatch.START.unpack_from(frame)[0] if len(frame) >= dispatch.START.size else -1
         is_new = self._current is None and self._logged_in_as is None
-        if key == API_VERSIONS and is_new and not self._has_asked_versions:
+        if key == ApiKey.API_VERSIONS and is_new and not self._has_asked_versions:
             self._has_asked_versions = dispatch.START.unpack_from(frame)[1] <= apis.TABLE[key].versions[1]
             return self._session(frame)
         try:
             header, at = decode_request_header(frame, 0)
             version, correlation_id = header.version, header.correlation_id
             route = apis.route(apis.BROKER, key, version)
-            if route is None or (key != SASL_HANDSHAKE and self._current is None):
+            if route is None or (key != ApiKey.SASL_HANDSHAKE and self._current is None):
                 raise Disconnect(f"a request with api key {key} before its log-in")
             request = wire.decode_request(key, version, frame, at)
         except Malformed as e:

@@ -19,6 +19,7 @@ from struct import Struct
 from typing import Any, cast
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.codec import Malformed
 from kcli_protocol.error_response import refusal, response_of
@@ -26,22 +27,7 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import SIZE_BYTES, decode_request_header, decode_response_header, response_head
 from kcli_protocol.long_messages import Portions
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
-from kcli_server.apis import (
-    API_VERSIONS,
-    BROKER,
-    CONTROLLER,
-    ENVELOPE,
-    FETCH,
-    JOIN_GROUP,
-    PRODUCE,
-    SYNC_GROUP,
-    TABLE,
-    WRITE_TXN_MARKERS,
-    Api,
-    Route,
-    advertised,
-    route,
-)
+from kcli_server.apis import BROKER, CONTROLLER, TABLE, Api, Route, advertised, route
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.background.loop_turns import SHORT_REQUEST_ROWS
 from kcli_server.broker.broker import Broker
@@ -62,7 +48,7 @@ START = Struct(">hhi")  # api key, api version, correlation id: the same in ever
 # large as a frame: records, data of group members, and forwarded requests.
 MAX_ROWS_BYTES = 16 * 1024 * 1024
 # API key -> the list of rows whose number is limited
-OPAQUE = {PRODUCE: "", JOIN_GROUP: "protocols", SYNC_GROUP: "assignments", ENVELOPE: ""}
+OPAQUE = {ApiKey.PRODUCE: "", ApiKey.JOIN_GROUP: "protocols", ApiKey.SYNC_GROUP: "assignments", ApiKey.ENVELOPE: ""}
 MAX_OPAQUE_ROWS = 100_000
 LONG_REQUEST_BYTES = 64 * 1024  # longer requests are decoded in several turns of the event loop
 
@@ -137,14 +123,14 @@ class ClientSession:
         key, version, correlation_id = START.unpack_from(frame)
         api_route = route(self._plane, key, version)
         if api_route is None:
-            if key != API_VERSIONS:
+            if key != ApiKey.API_VERSIONS:
                 raise Disconnect(f"api key {key} version {version} is not served")
             return self._fall_back(correlation_id)
         if not api_route.api.stages:
             self._broker.staged_writes.flush()  # its handler reads what was staged
         if key not in OPAQUE and len(frame) > MAX_ROWS_BYTES:
             raise Disconnect(f"a {api_route.api.handler} request of {len(frame)} bytes")
-        if len(frame) > LONG_REQUEST_BYTES and key not in (PRODUCE, FETCH):
+        if len(frame) > LONG_REQUEST_BYTES and key not in (ApiKey.PRODUCE, ApiKey.FETCH):
             return self._serve_long(api_route, bytes(frame), correlation_id)
         try:
             header, at = decode_request_header(frame, 0)
@@ -152,7 +138,7 @@ class ClientSession:
         except Malformed as e:
             raise Disconnect(f"{api_route.api.handler} version {version}: {e.message}") from e
         context = self._context_of(version, header.client_id)
-        if self._fast_paths is not None and key in (PRODUCE, FETCH):
+        if self._fast_paths is not None and key in (ApiKey.PRODUCE, ApiKey.FETCH):
             passes, metered = partial(self._is_authorized, api_route, request), context.meter is not None
             self._fast_paths.learn(version, frame, at, request, passes, metered=metered)
         return self._answer(api_route, context, correlation_id, request, len(frame))
@@ -209,9 +195,9 @@ class ClientSession:
 
     def _fall_back(self, correlation_id: int) -> Bytes:
         """Tell a client with a newer ApiVersions which versions there are, in a format that all clients can decode."""
-        oldest = route(self._plane, API_VERSIONS, 0)
+        oldest = route(self._plane, ApiKey.API_VERSIONS, 0)
         assert oldest is not None
-        keys = [ApiVersion(API_VERSIONS, *self._advertised[API_VERSIONS])]
+        keys = [ApiVersion(ApiKey.API_VERSIONS, *self._advertised[ApiKey.API_VERSIONS])]
         return oldest.encode(correlation_id, ApiVersionsResponse(ErrorCode.UNSUPPORTED_VERSION, keys))
 
 
@@ -296,7 +282,7 @@ class Call(AfterWrite[Settled]):
     def _in_parts(self, response: Any) -> Portions | None:
         """The portions of a response that takes long to encode. Records are not encoded, so a Fetch is never one."""
         key = self.route.api.key
-        return None if key in (PRODUCE, FETCH) else wire.in_portions(key, self.route.version, response)
+        return None if key in (ApiKey.PRODUCE, ApiKey.FETCH) else wire.in_portions(key, self.route.version, response)
 
     def _allowed(self, guard: RequestAuthorizer) -> bool:
         """Remove unauthorized parts from the request; return whether anything is left. Raises Rejected, Disconnect."""
@@ -312,7 +298,7 @@ class Call(AfterWrite[Settled]):
         )
         if ruling is None:
             return True
-        if api.key == PRODUCE and not self.request.acks:
+        if api.key == ApiKey.PRODUCE and not self.request.acks:
             raise Disconnect(f"{context.principal} may not write, and waits for no answer that says so")
         left, self.finish, self.portion = ruling
         if left is not None:
@@ -329,7 +315,7 @@ class Call(AfterWrite[Settled]):
     def served(self) -> ApiMetrics:
         """The metrics for this request."""
         name = self.route.api.handler
-        if self.route.api.key == FETCH:
+        if self.route.api.key == ApiKey.FETCH:
             name = FETCH_FOLLOWER if _is_from_node(self.route.api, self.request) else FETCH_CONSUMER
         return self.broker.request_metrics.of_api(name, self.route.version)
 
@@ -386,7 +372,7 @@ class Call(AfterWrite[Settled]):
             answered: Any = response
             if not isinstance(response, Portions):
                 answered = await response
-                if self.route.api.key not in (PRODUCE, FETCH):
+                if self.route.api.key not in (ApiKey.PRODUCE, ApiKey.FETCH):
                     # Thousands of group members may be answered at once.
                     await self.broker.request_turns.next_turn(SHORT_REQUEST_ROWS)
             if isinstance(answered, AfterWrite):
@@ -434,9 +420,9 @@ class Call(AfterWrite[Settled]):
 
 def _is_from_node(api: Api, request: Any) -> bool:
     """Whether a node has sent this request. Nodes have no quotas."""
-    if api.key == FETCH:
+    if api.key == ApiKey.FETCH:
         return bool(request.replica_id >= 0 or request.replica_state.replica_id >= 0)
-    return api.planes == CONTROLLER or api.key == WRITE_TXN_MARKERS
+    return api.planes == CONTROLLER or api.key == ApiKey.WRITE_TXN_MARKERS
 
 
 class MeteredCall(Call):
@@ -459,7 +445,7 @@ class MeteredCall(Call):
     ) -> None:
         super().__init__(broker, route, context, correlation_id, request)
         self.meter, self.work = meter, ProcessingTime(get_running_loop().time)
-        self.wait_ms = meter.record_produced(size, broker.clock.now_ms()) if route.api.key == PRODUCE else 0
+        self.wait_ms = meter.record_produced(size, broker.clock.now_ms()) if route.api.key == ApiKey.PRODUCE else 0
 
     def run(self) -> Answer:
         with self.work:

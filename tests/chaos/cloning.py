@@ -18,11 +18,11 @@ from pathlib import Path
 from random import Random
 from time import monotonic
 
-from kcli.client.model.offsets import EARLIEST
 from kcli.cluster import guard
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.testing import Cluster
+from kcli_protocol.special_timestamps import EARLIEST
 from tests.support import clones
 from tests.support.broker import kcli
 from tests.support.clones import RandomTopics, admin_of, ends

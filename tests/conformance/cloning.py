@@ -5,10 +5,10 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-from kcli.client.model.offsets import EARLIEST
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.testing import Cluster
+from kcli_protocol.special_timestamps import EARLIEST
 from tests.conformance.checks import Bench, say
 from tests.support import clones
 from tests.support.broker import kcli

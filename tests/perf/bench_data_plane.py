@@ -24,6 +24,7 @@ from typing import NamedTuple
 import click
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_protocol.records.batch import Record, crc32c
@@ -108,7 +109,7 @@ class Client:
 
 def produce_request(topic: str, batch: bytes, acks: int) -> bytes:
     rows = [TopicProduceData(topic, partition_data=[PartitionProduceData(0, batch)])]
-    return framed(0, PRODUCE_VERSION, ProduceRequest(None, acks, 30_000, rows))
+    return framed(ApiKey.PRODUCE, PRODUCE_VERSION, ProduceRequest(None, acks, 30_000, rows))
 
 
 def fetch_request(topic: str, offset: int, size: int) -> bytes:
@@ -116,7 +117,7 @@ def fetch_request(topic: str, offset: int, size: int) -> bytes:
     request = FetchRequest(
         max_wait_ms=500, min_bytes=1, max_bytes=size, topics=[FetchTopic(topic, partitions=[partition])]
     )
-    return framed(1, FETCH_VERSION, request)
+    return framed(ApiKey.FETCH, FETCH_VERSION, request)
 
 
 def framed(key: int, version: int, request: ProduceRequest | FetchRequest) -> bytes:

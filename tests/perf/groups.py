@@ -24,6 +24,7 @@ import confluent_kafka
 from confluent_kafka import TopicPartition
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.offset_commit import (
     OffsetCommitRequest,
@@ -42,7 +43,7 @@ from tests.support.waiting import until
 KCLI = str(Path(sys.executable).with_name("kcli"))
 CONSUMERS, PARTITIONS, GROUPS = 10, 100, 300
 CONNECTIONS, AT_ONCE, COMMITS = 8, 25, 10_000
-OFFSET_COMMIT, BY_NAME = 8, 9
+BY_NAME = 9
 REBALANCES = 20
 WAIT_S = 120.0
 LOADING = (ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.NOT_COORDINATOR)  # while a new broker gets its partitions
@@ -202,8 +203,8 @@ def _connected(node: Node) -> socket.socket:
 def _frame(group: str, partitions: int) -> bytes:
     rows = [OffsetCommitRequestPartition(index, 5) for index in range(partitions)]
     request = OffsetCommitRequest(group, topics=[OffsetCommitRequestTopic("shared", partitions=rows)])
-    header = frames.RequestHeader(OFFSET_COMMIT, BY_NAME, 1, "bench")
-    return frames.request_frame(header, api.encode_request(OFFSET_COMMIT, BY_NAME, request))
+    header = frames.RequestHeader(ApiKey.OFFSET_COMMIT, BY_NAME, 1, "bench")
+    return frames.request_frame(header, api.encode_request(ApiKey.OFFSET_COMMIT, BY_NAME, request))
 
 
 def _answered(connection: socket.socket, frame: bytes) -> int:
@@ -224,7 +225,7 @@ def _committed(connection: socket.socket, frame: bytes) -> tuple[int, int]:
     data = connection.recv(frames.SIZE_BYTES, socket.MSG_WAITALL)
     data += connection.recv(frames.frame_size(data), socket.MSG_WAITALL)
     _, at = frames.decode_response_header(data[frames.SIZE_BYTES :], 1)
-    answer = api.decode_response(OFFSET_COMMIT, BY_NAME, data[frames.SIZE_BYTES :], at)
+    answer = api.decode_response(ApiKey.OFFSET_COMMIT, BY_NAME, data[frames.SIZE_BYTES :], at)
     return len(data), answer.topics[0].partitions[0].error_code
 
 

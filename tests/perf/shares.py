@@ -16,6 +16,7 @@ from uuid import UUID, uuid4
 import uvloop
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -33,7 +34,8 @@ from tests.support.asking import Asking
 from tests.support.clients import create_topic
 from tests.support.nodes import HOST, Node
 
-SHARE_FETCH, VERSION, GROUP_RESOURCE = 78, 2, 32
+VERSION = 2
+GROUP_RESOURCE = 32
 RECORDS, RECORD_BYTES, A_BATCH = 400_000, 100, 160
 MEMBERS = (1, 10, 100)
 ACCEPT = 1
@@ -65,8 +67,8 @@ class Member(asyncio.Protocol):
         request = ShareFetchRequest(
             self._group_id, self._id, self._epoch, 500, 1, 52_428_800, 500, 500, topics=topics
         )  # what the Java consumer sends by default
-        header = frames.RequestHeader(SHARE_FETCH, VERSION, self._epoch, "perf")
-        self._transport.write(frames.request_frame(header, api.encode_request(SHARE_FETCH, VERSION, request)))
+        header = frames.RequestHeader(ApiKey.SHARE_FETCH, VERSION, self._epoch, "perf")
+        self._transport.write(frames.request_frame(header, api.encode_request(ApiKey.SHARE_FETCH, VERSION, request)))
         self._epoch += 1
 
     def data_received(self, data: bytes) -> None:
@@ -74,8 +76,8 @@ class Member(asyncio.Protocol):
         if len(self._pending) < SIZE.size or len(self._pending) < SIZE.size + SIZE.unpack_from(self._pending)[0]:
             return
         frame, self._pending = bytes(self._pending[SIZE.size :]), bytearray()
-        _, at = frames.decode_response_header(frame, api.header_versions(SHARE_FETCH, VERSION)[1])
-        answer = api.decode_response(SHARE_FETCH, VERSION, frame, at)
+        _, at = frames.decode_response_header(frame, api.header_versions(ApiKey.SHARE_FETCH, VERSION)[1])
+        answer = api.decode_response(ApiKey.SHARE_FETCH, VERSION, frame, at)
         rows = [row for topic in answer.responses for row in topic.partitions]
         refused = [row for row in rows if row.acknowledge_error_code or row.error_code]
         if (answer.error_code or refused) and not self._done.done():

@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from functools import partial
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from tests.perf import tools
 from tests.perf.bench import Bench, Row, in_turn
@@ -17,7 +18,7 @@ from tests.perf.throughput import LARGE, topic
 from tests.support.nodes import HOST, Node
 
 READERS, RECORDS, REQUESTED_BYTES = 200, 60_000, 50 << 20
-FETCH, VERSION = 1, 11  # the last one whose response has a header without tags
+VERSION = 11  # the last one whose response has a header without tags
 
 
 def slow_readers(bench: Bench) -> Iterator[Row]:
@@ -32,16 +33,18 @@ def _kb_per_reader(node: Node) -> float:
         fetch_topic = FetchTopic(
             name, partitions=[FetchPartition(0, fetch_offset=0, partition_max_bytes=REQUESTED_BYTES)]
         )
-        request = api.encode_request(FETCH, VERSION, FetchRequest(max_bytes=REQUESTED_BYTES, topics=[fetch_topic]))
+        request = api.encode_request(
+            ApiKey.FETCH, VERSION, FetchRequest(max_bytes=REQUESTED_BYTES, topics=[fetch_topic])
+        )
         before_mb = resident_mb(node.pid)
         readers = [stack.enter_context(socket.create_connection((HOST, node.port))) for _ in range(READERS)]
         for reader in readers:
-            reader.sendall(frames.request_frame(frames.RequestHeader(FETCH, VERSION, 1, "bench"), request))
+            reader.sendall(frames.request_frame(frames.RequestHeader(ApiKey.FETCH, VERSION, 1, "bench"), request))
         sizes = [int.from_bytes(reader.recv(4, socket.MSG_WAITALL), "big") for reader in readers]
         grown_mb = resident_mb(node.pid) - before_mb
         stored = (node.data / f"{name}-0" / f"{0:020}.log").read_bytes()
         for reader, size in zip(readers, sizes, strict=True):
-            response = api.decode_response(FETCH, VERSION, reader.recv(size, socket.MSG_WAITALL), 4)
+            response = api.decode_response(ApiKey.FETCH, VERSION, reader.recv(size, socket.MSG_WAITALL), 4)
             records = response.responses[0].partitions[0].records
             assert records, "no records"
             assert stored.startswith(records), "other bytes than the log has"

@@ -16,6 +16,7 @@ from typing import Any
 import confluent_kafka
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from kcli_protocol.messages.offset_commit import (
@@ -46,7 +47,6 @@ KINDS: tuple[type[Node], type[Node]] = (Broker, StockKafka)
 SEGMENT = 16 << 20
 LED = 2_000  # partitions
 LOOKED_UP = 60  # partitions
-METADATA = 3
 NAMES_TOPICS = 8  # the last version of OffsetCommit and OffsetFetch that does so by name, for several groups
 WAIT_S = 240
 WARNINGS = 4  # librdkafka's log level
@@ -168,8 +168,8 @@ def _rolled(segments: int, node: Node) -> Asked:
 def _named(count: int, node: Node) -> Asked:
     topics = [MetadataRequestTopic(name=f"missing-{number}") for number in range(count)]
     version = 9
-    request = api.encode_request(METADATA, version, MetadataRequest(topics, allow_auto_topic_creation=False))
-    frame = frames.request_frame(frames.RequestHeader(METADATA, version, 1, "bench"), request)
+    request = api.encode_request(ApiKey.METADATA, version, MetadataRequest(topics, allow_auto_topic_creation=False))
+    frame = frames.request_frame(frames.RequestHeader(ApiKey.METADATA, version, 1, "bench"), request)
     with socket.create_connection((HOST, node.port)) as client, Asker(node) as asker:
         started = perf_counter()
         client.sendall(frame)

@@ -12,6 +12,7 @@ from typing import Any, Self
 
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
+from kcli_protocol.special_timestamps import LATEST
 from tests.support.asking import Asking
 from tests.support.clients import librdkafka_admin, rdkafka
 from tests.support.nodes import HOST, Node
@@ -19,7 +20,6 @@ from tests.support.waiting import until
 
 NODES = 3
 METADATA_VERSION, LIST_OFFSETS_VERSION = 12, 7
-LATEST = -1
 TOPICS_A_REQUEST = 100
 WAIT_S = 240.0
 ASK_S = 60.0

@@ -7,15 +7,16 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any, Literal, NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import TopicId
 from kcli_protocol.messages import fetch, init_producer_id, list_offsets, produce
 from kcli_protocol.records import batch, body, build
-from tests.sim.client import FETCH, INIT_PRODUCER_ID, LIST_OFFSETS, PRODUCE, Broken, Client
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
+from tests.sim.client import Broken, Client
 from tests.sim.doors import BIRTH_MS
 from tests.support.history import Event
 
-LATEST, EARLIEST = -1, -2
 RETRY_S = (0.01, 0.5)
 THINK_S = (0, 0.6)
 ALL = -1
@@ -106,7 +107,7 @@ class Producer:
         request = init_producer_id.InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=1000)
         while True:
             try:
-                answer = await self._client.call(INIT_PRODUCER_ID, request)
+                answer = await self._client.call(ApiKey.INIT_PRODUCER_ID, request)
             except Broken:
                 await self._scene.pause()
                 continue
@@ -125,7 +126,7 @@ class Producer:
         while waiting:
             settled: set[int] = set()
             await self._client.calls(
-                PRODUCE, [(self._request(row.data), self._hears(row, waiting, settled)) for row in waiting]
+                ApiKey.PRODUCE, [(self._request(row.data), self._hears(row, waiting, settled)) for row in waiting]
             )
             waiting = [row for row in waiting if id(row) not in settled]
             # A second copy without a producer id is a second record, and a broker that forgot us cannot tell it either.
@@ -213,7 +214,7 @@ class Consumer:
             return
         self._lost = False
         try:
-            await self._client.call(FETCH, self._request(max_wait_ms), self._heard)
+            await self._client.call(ApiKey.FETCH, self._request(max_wait_ms), self._heard)
         except Broken:
             self._lost = True
         if self._lost:
@@ -315,7 +316,7 @@ async def asked(client: Client, place: Place, timestamp: int, heard: Callable[[i
             heard(row.offset)
 
     request = list_offsets.ListOffsetsRequest(replica_id=-1, topics=[topic], timeout_ms=5000)
-    await client.call(LIST_OFFSETS, request, answered)
+    await client.call(ApiKey.LIST_OFFSETS, request, answered)
 
 
 async def end_of(scene: Scene, client: Client, place: Place, timestamp: int) -> int:

@@ -3,11 +3,12 @@
 import asyncio
 from dataclasses import dataclass, field
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID, TopicId
 from kcli_protocol.messages import create_topics, delete_topics, metadata
 from tests.sim.actors import LATER, Scene
-from tests.sim.client import CREATE_TOPICS, DELETE_TOPICS, METADATA, Broken, Client
+from tests.sim.client import Broken, Client
 
 RETRIED = LATER | {ErrorCode.NOT_CONTROLLER}
 EXISTS, GONE = ErrorCode.TOPIC_ALREADY_EXISTS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -26,7 +27,7 @@ class Admin:
 
     def __post_init__(self) -> None:
         self._client: Client = self.scene.new_client()
-        self._client.use_newest(METADATA)  # which tells topic ids
+        self._client.use_newest(ApiKey.METADATA)  # which tells topic ids
 
     async def run(self) -> None:
         rng = self.scene.rng
@@ -45,13 +46,13 @@ class Admin:
         """
         rows = [create_topics.CreatableTopicConfig(key, value) for key, value in config.items()]
         topic = create_topics.CreatableTopic(name, partitions, 1, configs=rows)
-        await self._insist(CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000), EXISTS)
+        await self._insist(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000), EXISTS)
         self.there[name] = partitions
 
     async def delete(self, name: str) -> None:
         del self.there[name]
         request = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState(name)], [name], 5000)
-        await self._insist(DELETE_TOPICS, request, GONE)
+        await self._insist(ApiKey.DELETE_TOPICS, request, GONE)
         self.gone.add(name)
 
     async def _insist(
@@ -79,7 +80,7 @@ class Admin:
         """All topics with the number of their partitions that have a leader. Remembers the topic ids."""
         while True:
             try:
-                answer = await self._client.call(METADATA, metadata.MetadataRequest(topics=None))
+                answer = await self._client.call(ApiKey.METADATA, metadata.MetadataRequest(topics=None))
             except Broken:
                 await self.scene.pause()
                 continue

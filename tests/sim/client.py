@@ -8,14 +8,16 @@ from random import Random
 from typing import Any, NamedTuple
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.api_versions import ApiVersionsRequest
 from kcli_server.ports import Network
 
-PRODUCE, FETCH, LIST_OFFSETS, METADATA = 0, 1, 2, 3
-API_VERSIONS, CREATE_TOPICS, DELETE_TOPICS, DELETE_RECORDS, INIT_PRODUCER_ID = 18, 19, 20, 21, 22
 CALL_S = 15.0
-ZSTD_SINCE = {PRODUCE: 7, FETCH: 10}  # older versions cannot carry every codec that these worlds use (KIP-110)
+ZSTD_SINCE = {
+    ApiKey.PRODUCE: 7,
+    ApiKey.FETCH: 10,
+}  # older versions cannot carry every codec that these worlds use (KIP-110)
 
 
 class Broken(Exception):
@@ -147,8 +149,8 @@ class Client:
     async def _connected(self) -> Connection:
         if self._connection is None or self._connection.lost:
             self._connection = connection = await self._network.dial(Connection, self._host, self._port)
-            newest = api.served_versions(API_VERSIONS)[1]
-            versions = await connection.send(API_VERSIONS, newest, ApiVersionsRequest("sim", "1"))
+            newest = api.served_versions(ApiKey.API_VERSIONS)[1]
+            versions = await connection.send(ApiKey.API_VERSIONS, newest, ApiVersionsRequest("sim", "1"))
             assert versions.error_code == ErrorCode.NONE
             self._spoken = {row.api_key: (row.min_version, row.max_version) for row in versions.api_keys}
         return self._connection

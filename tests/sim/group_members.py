@@ -12,6 +12,7 @@ from random import Random
 from typing import Any
 
 from kcli_protocol import consumer_protocol as embedded
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
@@ -27,8 +28,6 @@ from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequest
 from tests.sim.actors import Place
 from tests.sim.client import Broken, Client
 
-OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = 8, 9, 10, 11, 12, 13, 14
-CONSUMER_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT = 68, 88
 SESSION_MS, REBALANCE_MS, HEARTBEAT_S = 3_000, 4_000, 0.3
 NEWEST_BY_NAME = 9  # of OffsetCommit and OffsetFetch: later versions name topics by id
 LOST = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
@@ -165,19 +164,19 @@ class Member:
     async def _find_coordinator(self) -> None:
         anybody = self._find(-1)
         try:
-            anybody.use_newest(FIND_COORDINATOR)
-            answer = await anybody.call(FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=[self.group]))
+            anybody.use_newest(ApiKey.FIND_COORDINATOR)
+            answer = await anybody.call(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=[self.group]))
         finally:
             anybody.disconnect()
         row = answer.coordinators[0]
         if row.error_code:
             raise Refused(row.error_code)
         self._client = client = self._find(row.node_id)
-        heartbeats = (HEARTBEAT, CONSUMER_GROUP_HEARTBEAT, STREAMS_GROUP_HEARTBEAT)
-        for key in (JOIN_GROUP, SYNC_GROUP, LEAVE_GROUP, *heartbeats):
+        heartbeats = (ApiKey.HEARTBEAT, ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.STREAMS_GROUP_HEARTBEAT)
+        for key in (ApiKey.JOIN_GROUP, ApiKey.SYNC_GROUP, ApiKey.LEAVE_GROUP, *heartbeats):
             client.use_newest(key)
-        client.use(OFFSET_COMMIT, NEWEST_BY_NAME)
-        client.use(OFFSET_FETCH, NEWEST_BY_NAME)
+        client.use(ApiKey.OFFSET_COMMIT, NEWEST_BY_NAME)
+        client.use(ApiKey.OFFSET_FETCH, NEWEST_BY_NAME)
 
     # one life in one generation
 
@@ -190,7 +189,7 @@ class Member:
             request = JoinGroupRequest(
                 self.group, SESSION_MS, REBALANCE_MS, self.member_id, None, "consumer", protocols
             )
-            answer: JoinGroupResponse = await self._call(JOIN_GROUP, request)
+            answer: JoinGroupResponse = await self._call(ApiKey.JOIN_GROUP, request)
             self.member_id = answer.member_id
             if answer.error_code != ErrorCode.MEMBER_ID_REQUIRED:
                 break
@@ -199,7 +198,7 @@ class Member:
             ids = sorted(row.member_id for row in answer.members)
             given = [SyncGroupRequestAssignment(id_, _dealt(self.places[at :: len(ids)])) for at, id_ in enumerate(ids)]
         sync = SyncGroupRequest(self.group, answer.generation_id, self.member_id, None, "consumer", "range", given)
-        mine = embedded.read_assignment((await self._call(SYNC_GROUP, sync)).assignment).assigned_partitions
+        mine = embedded.read_assignment((await self._call(ApiKey.SYNC_GROUP, sync)).assignment).assigned_partitions
         assigned = {(row.topic, index) for row in mine for index in row.partitions}
         places = [place for place in self.places if (place.topic, place.index) in assigned]
         self.ledger.owns(self.member_id, answer.generation_id, places)
@@ -211,7 +210,7 @@ class Member:
         least = {place: self.ledger.least(place, generation) for place in places}
         topics = [OffsetFetchRequestTopics(place.topic, partition_indexes=[place.index]) for place in places]
         group_request = OffsetFetchRequestGroup(self.group, None, -1, topics)
-        answer = await self._call(OFFSET_FETCH, OffsetFetchRequest(groups=[group_request], require_stable=True))
+        answer = await self._call(ApiKey.OFFSET_FETCH, OffsetFetchRequest(groups=[group_request], require_stable=True))
         if answer.groups[0].error_code:
             raise Refused(answer.groups[0].error_code)
         positions = {}
@@ -231,7 +230,7 @@ class Member:
                 await self._commit()
             sent_at, beat = self.ledger.time, HeartbeatRequest(self.group, self.generation, self.member_id)
             sent_s = asyncio.get_running_loop().time()
-            await self._call(HEARTBEAT, beat)
+            await self._call(ApiKey.HEARTBEAT, beat)
             self.in_session_s = sent_s
             self.ledger.is_in(self.member_id, self.generation, self.positions, sent_at)
 
@@ -245,7 +244,7 @@ class Member:
             for place, offset in committed.items()
         ]
         request = OffsetCommitRequest(self.group, generation, self.member_id, topics=topics)
-        answer = await self._call(OFFSET_COMMIT, request)
+        answer = await self._call(ApiKey.OFFSET_COMMIT, request)
         codes = {
             (topic.name, row.partition_index): row.error_code for topic in answer.topics for row in topic.partitions
         }
@@ -257,7 +256,7 @@ class Member:
 
     async def _leave(self) -> None:
         self.positions = {}
-        await self._call(LEAVE_GROUP, LeaveGroupRequest(self.group, members=[MemberIdentity(self.member_id)]))
+        await self._call(ApiKey.LEAVE_GROUP, LeaveGroupRequest(self.group, members=[MemberIdentity(self.member_id)]))
 
     async def _misbehave(self) -> None:
         """Leave, die without leaving, or pause; some pauses are longer than the session timeout."""

@@ -9,10 +9,11 @@ from random import Random
 from typing import Any
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest, TopicPartitions
 from tests.sim.actors import Place
 from tests.sim.client import Client
-from tests.sim.group_members import CONSUMER_GROUP_HEARTBEAT, HEARTBEAT_S, REBALANCE_MS, Ledger, Member
+from tests.sim.group_members import HEARTBEAT_S, REBALANCE_MS, Ledger, Member
 
 JOINING, LEFT = 0, -1
 
@@ -64,7 +65,9 @@ class EitherMember(Member):
             await super()._leave()
             return
         self.positions = {}
-        await self._call(CONSUMER_GROUP_HEARTBEAT, ConsumerGroupHeartbeatRequest(self.group, self.member_id, LEFT))
+        await self._call(
+            ApiKey.CONSUMER_GROUP_HEARTBEAT, ConsumerGroupHeartbeatRequest(self.group, self.member_id, LEFT)
+        )
 
     async def _report(self, epoch: int) -> None:
         """Send a full heartbeat, because an earlier response may have been lost."""
@@ -79,7 +82,7 @@ class EitherMember(Member):
             topic_partitions=owned,
         )
         sent_at, sent_s = self.ledger.time, asyncio.get_running_loop().time()
-        answer: Any = await self._call(CONSUMER_GROUP_HEARTBEAT, request)
+        answer: Any = await self._call(ApiKey.CONSUMER_GROUP_HEARTBEAT, request)
         assigned = {(row.topic_id, index) for row in answer.assignment.topic_partitions for index in row.partitions}
         places = [place for place in self.places if (ids[place.topic], place.index) in assigned]
         if answer.member_epoch == epoch:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from random import Random
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NO_LEADER, NodeId
 from kcli_protocol.messages import create_topics, produce
@@ -11,7 +12,7 @@ from kcli_protocol.records import batch, body, build
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.metadata.image import RECOVERED
 from kcli_server.metadata.image import Partition as Registration
-from tests.sim.client import CREATE_TOPICS, PRODUCE, Broken
+from tests.sim.client import Broken
 from tests.sim.doors import BIRTH_MS
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
@@ -31,9 +32,9 @@ class Three:
         rows = [create_topics.CreatableReplicaAssignment(0, BROKERS)]
         config = [create_topics.CreatableTopicConfig("min.insync.replicas", "2")]
         client = self.nodes.client(1)
-        client.use_newest(CREATE_TOPICS)
+        client.use_newest(ApiKey.CREATE_TOPICS)
         request = create_topics.CreateTopicsRequest([create_topics.CreatableTopic("t", -1, -1, rows, config)], 5000)
-        answer = await client.call(CREATE_TOPICS, request)
+        answer = await client.call(ApiKey.CREATE_TOPICS, request)
         assert answer.topics[0].error_code == ErrorCode.NONE
         await self.in_sync()
 
@@ -58,9 +59,9 @@ class Three:
         rows = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
         while True:
             client = self.nodes.client(self.registration.leader)
-            client.use_newest(PRODUCE)
+            client.use_newest(ApiKey.PRODUCE)
             try:
-                answer = await client.call(PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
+                answer = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
             except Broken:
                 continue
             finally:

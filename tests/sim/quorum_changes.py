@@ -6,6 +6,7 @@ more: nobody knows when, if ever, the change will be made.
 
 from random import Random
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_partitions import CreatePartitionsRequest, CreatePartitionsTopic
 from kcli_protocol.messages.incremental_alter_configs import (
@@ -17,7 +18,6 @@ from kcli_server.metadata.image import Image
 from kcli_server.model.settings.definition import ResourceType
 from tests.sim.client import Client
 
-CREATE_PARTITIONS, INCREMENTAL_ALTER_CONFIGS = 37, 44
 SETTING, SET = "retention.ms", 0
 TOPIC = 2
 MOST_PARTITIONS = 5
@@ -53,8 +53,8 @@ class Changes:
         value = str(3_600_000 + number)
         self._settings[topic].add(value)
         resource = AlterConfigsResource(TOPIC, topic, [AlterableConfig(SETTING, SET, value)])
-        client.use_newest(INCREMENTAL_ALTER_CONFIGS)
-        answer = await client.call(INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]))
+        client.use_newest(ApiKey.INCREMENTAL_ALTER_CONFIGS)
+        answer = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]))
         succeeded: bool = answer.responses[0].error_code == ErrorCode.NONE
         if succeeded:
             self._settings[topic] = {value}
@@ -62,9 +62,9 @@ class Changes:
 
     async def _grow(self, client: Client, topic: str, count: int) -> bool:
         self._counts[topic].add(count)
-        client.use_newest(CREATE_PARTITIONS)
+        client.use_newest(ApiKey.CREATE_PARTITIONS)
         request = CreatePartitionsRequest([CreatePartitionsTopic(topic, count, None)], 5000)
-        answer = await client.call(CREATE_PARTITIONS, request)
+        answer = await client.call(ApiKey.CREATE_PARTITIONS, request)
         succeeded: bool = answer.results[0].error_code == ErrorCode.NONE
         if succeeded:
             self._counts[topic] = {count}

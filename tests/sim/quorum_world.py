@@ -13,13 +13,14 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any, ClassVar
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.node import Node
-from tests.sim.client import CREATE_TOPICS, DELETE_TOPICS, Broken
+from tests.sim.client import Broken
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
 from tests.sim.quorum_changes import Changes
@@ -148,8 +149,8 @@ class World:
         self._names += 1
         name = f"topic-{self._names}"
         new_topic = CreatableTopic(name, self.rng.randint(1, 3), self.rng.randint(1, 2))
-        client.use_newest(CREATE_TOPICS)
-        answer = await client.call(CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
+        client.use_newest(ApiKey.CREATE_TOPICS)
+        answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
         if answer.topics[0].error_code == ErrorCode.NONE:
             self.changes.made(name, new_topic.num_partitions)
             self.created[name] = True
@@ -157,8 +158,8 @@ class World:
 
     async def _delete(self, client: Any, name: str) -> None:
         del self.created[name]
-        client.use_newest(DELETE_TOPICS)
-        answer = await client.call(DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState(name)]))
+        client.use_newest(ApiKey.DELETE_TOPICS)
+        answer = await client.call(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState(name)]))
         if answer.responses[0].error_code == ErrorCode.NONE:
             self.created[name] = False
             self.report.acknowledged += 1

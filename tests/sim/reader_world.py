@@ -28,12 +28,12 @@ from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.records.plan.console import StartOffset
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.render.console import Text
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import produce
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
-from tests.sim.client import CREATE_TOPICS, PRODUCE
 from tests.sim.doors import BIRTH_MS
 from tests.sim.kcli_network import SimNetwork
 from tests.sim.loop import simulate
@@ -161,8 +161,10 @@ class World:
 
     async def _create(self) -> None:
         client = self.nodes.client(0)
-        client.use_newest(CREATE_TOPICS)
-        answer = await client.call(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(TOPIC, PARTITIONS, 1)], 5000))
+        client.use_newest(ApiKey.CREATE_TOPICS)
+        answer = await client.call(
+            ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(TOPIC, PARTITIONS, 1)], 5000)
+        )
         assert answer.topics[0].error_code == ErrorCode.NONE
         client.disconnect()
 
@@ -201,8 +203,8 @@ class World:
         """Try all brokers in turn, until one of them leads the partition."""
         for turn in range(1_000):
             client = self.nodes.client(self.nodes.brokers[turn % len(self.nodes.brokers)])
-            client.use(PRODUCE, 9)  # by name
-            answer = await client.call(PRODUCE, request)
+            client.use(ApiKey.PRODUCE, 9)  # by name
+            answer = await client.call(ApiKey.PRODUCE, request)
             client.disconnect()
             if not answer.responses[0].partition_responses[0].error_code:
                 return

@@ -11,6 +11,7 @@ import contextlib
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
@@ -36,7 +37,6 @@ from tests.sim.quorum_world import HEAL_S, WatchedNode
 from tests.sim.replicated_world import PATIENCE_S, QUIET, TOPICS
 from tests.sim.story import unheard
 
-ELECT_LEADERS, ALTER_CONFIGS, ALTER_REASSIGNMENTS = 43, 44, 45
 SET, DELETE, THROTTLED = 0, 1, 2_000  # bytes a second
 METADATA = "__cluster_metadata-0"
 SHAPES = ({"combined": 3, "brokers": 1}, {"combined": 3, "brokers": 1}, {"controllers": 1, "brokers": 4})
@@ -88,7 +88,9 @@ class World(replicated_world.World):
                 elif self.rng.random() < 0.2:
                     named = [TopicPartitions(place.topic, [place.index])]
                     wanted = self.rng.choice([None, named])
-                    await client.call(ELECT_LEADERS, ElectLeadersRequest(topic_partitions=wanted, timeout_ms=5000))
+                    await client.call(
+                        ApiKey.ELECT_LEADERS, ElectLeadersRequest(topic_partitions=wanted, timeout_ms=5000)
+                    )
                 else:
                     await self._reassign(client, place)
             except Broken:
@@ -132,7 +134,7 @@ class World(replicated_world.World):
         while True:
             client = self.nodes.client(self.rng.choice(self.nodes.brokers))
             try:
-                answer = await client.call(ALTER_CONFIGS, IncrementalAlterConfigsRequest(resources))
+                answer = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest(resources))
             except Broken:
                 continue
             finally:
@@ -167,7 +169,7 @@ class World(replicated_world.World):
     async def _ask(self, client: Client, place: Place, replicas: list[int] | None) -> None:
         row = ReassignablePartition(place.index, replicas)
         request = AlterPartitionReassignmentsRequest(5000, topics=[ReassignableTopic(place.topic, [row])])
-        answer = await client.call(ALTER_REASSIGNMENTS, request)
+        answer = await client.call(ApiKey.ALTER_PARTITION_REASSIGNMENTS, request)
         if answer.error_code == ErrorCode.NONE:
             code = answer.responses[0].partitions[0].error_code
             assert code == ErrorCode.NONE or code in REFUSED, f"{request} was told {ErrorCode(code).name}"

@@ -14,6 +14,7 @@ from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, Partition
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.build import build
+from kcli_protocol.special_timestamps import LATEST
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.requests.fetch_reader import ReadLimits, read_partition
@@ -30,7 +31,6 @@ T = TypeVar("T")
 PLACE = "t-0"
 PATIENCE = 0.15  # the chance that a client that waits asks again, whenever it is its turn
 RENEWAL = 0.05  # the chance that a producer starts anew before a window
-LATEST = -1
 
 
 class Batch(NamedTuple):

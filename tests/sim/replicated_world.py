@@ -14,15 +14,17 @@ from functools import partial
 from random import Random
 from typing import NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NO_LEADER, BrokerEpoch, LeaderEpoch, NodeId, TopicId
 from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.metadata.image import Image
 from kcli_server.ports import Network
 from tests.sim import quorum_world
-from tests.sim.actors import EARLIEST, LATEST, Consumer, Place, Producer, Scene, end_of
-from tests.sim.client import CREATE_TOPICS, LIST_OFFSETS, Broken, Client, Connection
+from tests.sim.actors import Consumer, Place, Producer, Scene, end_of
+from tests.sim.client import Broken, Client, Connection
 from tests.sim.nodes import PORT, SimNodes
 from tests.sim.quorum_world import HEAL_S, WatchedNode, Witness
 from tests.sim.story import unheard
@@ -97,9 +99,9 @@ class LeaderClient(Client):
     async def _connected(self) -> Connection:
         self.look()
         connection = await super()._connected()
-        if self._spoken[LIST_OFFSETS][1] >= FIRST_EPOCH_VERSION:
+        if self._spoken[ApiKey.LIST_OFFSETS][1] >= FIRST_EPOCH_VERSION:
             self._versions.setdefault(
-                LIST_OFFSETS, self._rng.randint(FIRST_EPOCH_VERSION, self._spoken[LIST_OFFSETS][1])
+                ApiKey.LIST_OFFSETS, self._rng.randint(FIRST_EPOCH_VERSION, self._spoken[ApiKey.LIST_OFFSETS][1])
             )
         return connection
 
@@ -156,9 +158,9 @@ class World(quorum_world.World):
         request = CreateTopicsRequest([CreatableTopic(name, 2, 3, configs=rows)], 5000)
         while True:
             client = self.nodes.client(self.rng.choice(self.nodes.brokers))
-            client.use_newest(CREATE_TOPICS)
+            client.use_newest(ApiKey.CREATE_TOPICS)
             try:
-                answer = await client.call(CREATE_TOPICS, request)
+                answer = await client.call(ApiKey.CREATE_TOPICS, request)
             except Broken:
                 continue
             finally:

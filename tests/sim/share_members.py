@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from random import Random
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.share_fetch import (
@@ -23,7 +24,6 @@ from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequ
 from tests.sim.actors import Place
 from tests.sim.client import Broken, Client
 
-FIND_COORDINATOR, SHARE_GROUP_HEARTBEAT, SHARE_FETCH = 10, 76, 78
 ACCEPT, RELEASE, REJECT = 1, 2, 3
 LOCK_MS, LIMIT = 1_000, 10
 KINDS = (*(ACCEPT,) * 16, *(RELEASE,) * 3, REJECT)
@@ -97,7 +97,7 @@ class ShareMember:
         while not self.stopping:
             self._lives += 1
             leader = self._lead()
-            leader.use_newest(SHARE_FETCH)
+            leader.use_newest(ApiKey.SHARE_FETCH)
             try:
                 await self._live(f"{self._name}.{self._lives}", leader)
             except Broken:
@@ -131,17 +131,17 @@ class ShareMember:
         """Send a heartbeat, which also creates the state of the partitions. Raises Broken."""
         anybody = self._find(-1)
         try:
-            anybody.use_newest(FIND_COORDINATOR)
-            found = await anybody.call(FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["workers"]))
+            anybody.use_newest(ApiKey.FIND_COORDINATOR)
+            found = await anybody.call(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["workers"]))
         finally:
             anybody.disconnect()
         if found.coordinators[0].error_code:
             raise Broken("there is no coordinator")
         coordinator = self._find(found.coordinators[0].node_id)
         try:
-            coordinator.use_newest(SHARE_GROUP_HEARTBEAT)
+            coordinator.use_newest(ApiKey.SHARE_GROUP_HEARTBEAT)
             request = ShareGroupHeartbeatRequest("workers", member_id, 0, None, [self._place.topic])
-            await coordinator.call(SHARE_GROUP_HEARTBEAT, request)
+            await coordinator.call(ApiKey.SHARE_GROUP_HEARTBEAT, request)
         finally:
             coordinator.disconnect()
 
@@ -178,7 +178,7 @@ class ShareMember:
         )
         most = self._rng.choice((3, 20))
         request = ShareFetchRequest("workers", member_id, epoch, 300, 1, 1 << 20, most, most, topics=topics)
-        answer: ShareFetchResponse = await leader.call(SHARE_FETCH, request, heard)
+        answer: ShareFetchResponse = await leader.call(ApiKey.SHARE_FETCH, request, heard)
         if answer.error_code == ErrorCode.SHARE_SESSION_NOT_FOUND:
             raise Broken("another leader")
         return answer

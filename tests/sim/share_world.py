@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from functools import partial
 from random import Random
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import SHARE_STATE_TOPIC
 from kcli_protocol.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -25,14 +26,14 @@ from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from tests.sim import group_world, quorum_world, replicated_world
 from tests.sim.actors import Place
-from tests.sim.client import PRODUCE, Broken
+from tests.sim.client import Broken
 from tests.sim.nodes import SimNodes
 from tests.sim.quorum_world import HEAL_S, WatchedNode
 from tests.sim.replicated_world import QUIET, TOLD_S, TOPICS
 from tests.sim.share_members import LIMIT, LOCK_MS, Ledger, ShareMember
 from tests.sim.story import unheard
 
-INCREMENTAL_ALTER_CONFIGS, GROUP = 44, 32
+GROUP = 32
 MEMBERS = 3  # of each partition
 DEAD_LETTERS = "dlq.work"
 PLACES = (Place("plain", 0), Place("rolling", 1))
@@ -110,21 +111,21 @@ class World(replicated_world.World):
         request = IncrementalAlterConfigsRequest([AlterConfigsResource(GROUP, "workers", [earliest, dead_letters])])
         client = self.nodes.client(self.nodes.brokers[0])
         try:
-            answer = await client.call(INCREMENTAL_ALTER_CONFIGS, request)
+            answer = await client.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)
         finally:
             client.disconnect()
         assert not answer.responses[0].error_code, answer
 
     async def _write(self, place: Place, ledger: Ledger) -> None:
         rng, client = Random(self.rng.random()), self._leader_client(place)
-        client.use_newest(PRODUCE)
+        client.use_newest(ApiKey.PRODUCE)
         while self._writing:
             count = rng.randint(1, 8)
             data = build([Record(at, 0, None, b"work") for at in range(count)])
             rows = [PartitionProduceData(place.index, data)]
             topic = TopicProduceData(place.topic, self._topic_id(place.topic), rows)
             try:
-                answer = await client.call(PRODUCE, ProduceRequest(acks=-1, timeout_ms=5000, topic_data=[topic]))
+                answer = await client.call(ApiKey.PRODUCE, ProduceRequest(acks=-1, timeout_ms=5000, topic_data=[topic]))
             except Broken:
                 continue
             row = answer.responses[0].partition_responses[0]

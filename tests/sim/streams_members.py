@@ -7,6 +7,7 @@ ledger of consumers (`group_members`) holds for who runs it. The coordinator has
 import asyncio
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.streams_group_heartbeat import (
     StreamsGroupHeartbeatRequest,
     Subtopology,
@@ -14,7 +15,7 @@ from kcli_protocol.messages.streams_group_heartbeat import (
     TopicInfo,
     Topology,
 )
-from tests.sim.group_members import REBALANCE_MS, STREAMS_GROUP_HEARTBEAT
+from tests.sim.group_members import REBALANCE_MS
 from tests.sim.modern_members import JOINING, EitherMember
 
 PROCESSES, REPLICAS = 3, 3
@@ -35,7 +36,7 @@ class StreamsMember(EitherMember):
 
     async def _leave(self) -> None:
         self.positions = {}
-        await self._call(STREAMS_GROUP_HEARTBEAT, StreamsGroupHeartbeatRequest(self.group, self.member_id, -1))
+        await self._call(ApiKey.STREAMS_GROUP_HEARTBEAT, StreamsGroupHeartbeatRequest(self.group, self.member_id, -1))
 
     async def _report(self, epoch: int) -> None:
         """Send a heartbeat with all tasks of the member, because an earlier response may have been lost."""
@@ -51,7 +52,7 @@ class StreamsMember(EitherMember):
             request.topology, request.rebalance_timeout_ms = self._topology(), REBALANCE_MS
             request.process_id = f"p{sum(map(ord, self.name)) % PROCESSES}"
         asked, sent_s = self.ledger.time, asyncio.get_running_loop().time()
-        answer: Any = await self._call(STREAMS_GROUP_HEARTBEAT, request)
+        answer: Any = await self._call(ApiKey.STREAMS_GROUP_HEARTBEAT, request)
         self.in_session_s = sent_s
         if answer.active_tasks is None:
             places = list(self.positions)

@@ -5,13 +5,12 @@ One controller (node 0), three brokers, one partition on brokers 1, 2, 3 with mi
 
 import re
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import create_topics, delete_records, delete_topics
 from kcli_server.log.checkpoint_formats import PartitionName, parse_offsets
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.one_partition import BROKERS, Three, play
 
-DELETE_TOPICS, DELETE_RECORDS = 20, 21
 DATA = "/data"
 HW_CHECKPOINT = f"{DATA}/replication-offset-checkpoint"
 
@@ -24,18 +23,20 @@ def folders(three: Three, broker: int) -> list[str]:
 
 async def delete(three: Three, ask: int = 1) -> None:
     client = three.nodes.client(ask)
-    client.use_newest(DELETE_TOPICS)
+    client.use_newest(ApiKey.DELETE_TOPICS)
     topic_states = [delete_topics.DeleteTopicState("t")]
-    answer = await client.call(DELETE_TOPICS, delete_topics.DeleteTopicsRequest(topics=topic_states, timeout_ms=5000))
+    answer = await client.call(
+        ApiKey.DELETE_TOPICS, delete_topics.DeleteTopicsRequest(topics=topic_states, timeout_ms=5000)
+    )
     assert answer.responses[0].error_code == ErrorCode.NONE
 
 
 async def create(three: Three) -> None:
     client = three.nodes.client(1)
-    client.use_newest(CREATE_TOPICS)
+    client.use_newest(ApiKey.CREATE_TOPICS)
     rows = [create_topics.CreatableReplicaAssignment(0, BROKERS)]
     topics = [create_topics.CreatableTopic("t", -1, -1, rows)]
-    answer = await client.call(CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
+    answer = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
     assert answer.topics[0].error_code == ErrorCode.NONE
 
 
@@ -90,9 +91,9 @@ def test_a_follower_that_is_behind_the_log_start_begins_there() -> None:
         leader = three.registration.leader
         await three.until(lambda: three.replica(leader).hw == 4)
         client = three.nodes.client(leader)
-        client.use_newest(DELETE_RECORDS)
+        client.use_newest(ApiKey.DELETE_RECORDS)
         rows = [delete_records.DeleteRecordsTopic("t", [delete_records.DeleteRecordsPartition(0, 3)])]
-        answer = await client.call(DELETE_RECORDS, delete_records.DeleteRecordsRequest(rows, 5000))
+        answer = await client.call(ApiKey.DELETE_RECORDS, delete_records.DeleteRecordsRequest(rows, 5000))
         assert answer.topics[0].partitions[0].error_code == ErrorCode.NONE
         three.nodes.launch(3)
         await three.in_sync()

@@ -7,11 +7,11 @@ import pytest
 
 from kcli.brokers.plan.outages import OFFLINE, REFUSES_WRITES, TopicRules, predict_outage
 from kcli.client.model import Partition, Topic
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NO_LEADER
 from kcli_protocol.messages import create_topics, produce
 from kcli_protocol.records import batch, build
-from tests.sim.client import CREATE_TOPICS, PRODUCE
 from tests.sim.doors import BIRTH_MS
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
@@ -36,8 +36,8 @@ async def create_random_topics(nodes: SimNodes, rng: Random) -> dict[str, TopicR
         for name in rules
     ]
     client = nodes.client(BROKERS[0])
-    client.use_newest(CREATE_TOPICS)
-    response = await client.call(CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
+    client.use_newest(ApiKey.CREATE_TOPICS)
+    response = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
     assert not any(topic.error_code for topic in response.topics)
     await asyncio.sleep(1)
     return rules
@@ -59,9 +59,9 @@ async def effect_on_producer(nodes: SimNodes, name: str) -> str | None:
     if topic.partitions[0].leader == NO_LEADER:
         return OFFLINE
     client = nodes.client(topic.partitions[0].leader)
-    client.use_newest(PRODUCE)
+    client.use_newest(ApiKey.PRODUCE)
     rows = [produce.TopicProduceData(name, topic.topic_id, [produce.PartitionProduceData(0, RECORDS)])]
-    response = await client.call(PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
+    response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
     client.disconnect()
     error_code = response.responses[0].partition_responses[0].error_code
     return {ErrorCode.NONE: None, ErrorCode.NOT_ENOUGH_REPLICAS: REFUSES_WRITES}[error_code]

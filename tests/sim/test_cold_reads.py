@@ -7,6 +7,7 @@ import pytest
 
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from kcli_protocol.records.batch import header
+from kcli_protocol.special_timestamps import MAX_TIMESTAMP
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.net.connection import ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
@@ -19,8 +20,6 @@ from tests.support.fetch_requests import fetch, row, want
 from tests.support.logs import NOW, NoOwner, new_disk, open_log, records
 from tests.support.share_node import ShareNode
 from tests.unit.server.handlers.worlds import plane
-
-MAX_TIMESTAMP = -3
 
 
 class ReadingThread(NoOwner):

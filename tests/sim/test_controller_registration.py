@@ -3,6 +3,7 @@
 import asyncio
 from random import Random
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.unregister_controller import UnregisterControllerRequest
 from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
@@ -12,7 +13,6 @@ from tests.sim.loop import simulate
 from tests.sim.new_cluster import write_first_snapshot
 from tests.sim.nodes import DATA, SimNodes
 
-UPDATE_FEATURES, UNREGISTER_CONTROLLER = 57, 94
 BROKER = 3
 
 
@@ -31,13 +31,15 @@ def test_an_unregistered_controller_returns_only_if_it_runs() -> None:
         await nodes.up()
         follower = next(voter for voter in nodes.voters if voter != nodes.leader())
         unregistration = UnregisterControllerRequest(follower)
-        assert await request(nodes, UNREGISTER_CONTROLLER, unregistration) == ErrorCode.NONE
+        assert await request(nodes, ApiKey.UNREGISTER_CONTROLLER, unregistration) == ErrorCode.NONE
         assert follower in nodes[BROKER].broker.image.controllers
 
         await nodes.stop(follower)
-        assert await request(nodes, UNREGISTER_CONTROLLER, unregistration) == ErrorCode.NONE
+        assert await request(nodes, ApiKey.UNREGISTER_CONTROLLER, unregistration) == ErrorCode.NONE
         assert follower not in nodes[BROKER].broker.image.controllers
-        assert await request(nodes, UNREGISTER_CONTROLLER, unregistration) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        assert (
+            await request(nodes, ApiKey.UNREGISTER_CONTROLLER, unregistration) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        )
 
     simulate(main(), Random(0))
 
@@ -51,7 +53,7 @@ def test_controllers_of_an_old_metadata_version_register_after_its_upgrade() -> 
         assert not nodes[BROKER].broker.image.controllers
 
         upgrade = UpdateFeaturesRequest(5000, [FeatureUpdateKey(METADATA_VERSION, LEVELS["3.7-IV0"])])
-        assert await request(nodes, UPDATE_FEATURES, upgrade) == ErrorCode.NONE
+        assert await request(nodes, ApiKey.UPDATE_FEATURES, upgrade) == ErrorCode.NONE
         assert set(nodes[BROKER].broker.image.controllers) == {0, 1, 2}
 
     simulate(main(), Random(0))

@@ -2,6 +2,7 @@
 
 import asyncio
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import alter_configs
 from kcli_protocol.messages.alter_replica_log_dirs import (
@@ -20,7 +21,6 @@ from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeatu
 from kcli_server.model.features import CORDONED_SINCE
 from tests.support.one_node import OneNode
 
-CREATE_TOPICS, REPLACE, MOVE, DESCRIBE_LOG_DIRS, ALTER, UPDATE_FEATURES = 19, 33, 34, 35, 44, 57
 BROKER, SET = 4, 0
 ACCEPTED = (ErrorCode.NONE, None)
 
@@ -34,18 +34,22 @@ async def start_with_two_directories() -> OneNode:
 
 async def cordon(world: OneNode, paths: str, *, controller: bool = False) -> tuple[int, str | None]:
     resource = AlterConfigsResource(BROKER, "0", [AlterableConfig("cordoned.log.dirs", SET, paths)])
-    (row,) = (await world.ask(ALTER, IncrementalAlterConfigsRequest([resource]), controller=controller)).responses
+    (row,) = (
+        await world.ask(
+            ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]), controller=controller
+        )
+    ).responses
     return row.error_code, row.error_message
 
 
 async def create(world: OneNode, name: str) -> int:
-    (row,) = (await world.ask(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)]))).topics
+    (row,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)]))).topics
     return row.error_code
 
 
 async def move(world: OneNode, topic: str, path: str) -> int:
     request = AlterReplicaLogDirsRequest([AlterReplicaLogDir(path, [AlterReplicaLogDirTopic(topic, [0])])])
-    return (await world.ask(MOVE, request)).results[0].partitions[0].error_code
+    return (await world.ask(ApiKey.ALTER_REPLICA_LOG_DIRS, request)).results[0].partitions[0].error_code
 
 
 async def test_a_cordon_is_in_effect_when_its_request_is_answered() -> None:
@@ -56,16 +60,18 @@ async def test_a_cordon_is_in_effect_when_its_request_is_answered() -> None:
     assert world.clock.now_ms() - began_ms < 500, "it does not wait for the next regular heartbeat"
     (broker,) = node.broker.image.brokers.values()
     assert broker.cordoned_directories == broker.directories
-    (described,) = (await world.ask(DESCRIBE_LOG_DIRS, DescribeLogDirsRequest())).results
+    (described,) = (await world.ask(ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsRequest())).results
     assert described.is_cordoned
     assigned = CreatableTopic("orders", -1, -1, [CreatableReplicaAssignment(0, [0])])
-    (refusal,) = (await world.ask(CREATE_TOPICS, CreateTopicsRequest([assigned]))).topics
+    (refusal,) = (await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([assigned]))).topics
     assert (
         refusal.error_message
         == "The manual partition assignment includes broker 0, but all its log directories are cordoned."
     )
 
-    await world.ask(REPLACE, alter_configs.AlterConfigsRequest([alter_configs.AlterConfigsResource(BROKER, "0", [])]))
+    await world.ask(
+        ApiKey.ALTER_CONFIGS, alter_configs.AlterConfigsRequest([alter_configs.AlterConfigsResource(BROKER, "0", [])])
+    )
     assert await create(world, "orders") == ErrorCode.NONE
     await world.node.stop()
 
@@ -106,7 +112,7 @@ async def test_cordons_begin_with_their_metadata_version() -> None:
     assert await create(world, "before") == ErrorCode.NONE
 
     upgrade = UpdateFeaturesRequest(10_000, [FeatureUpdateKey("metadata.version", CORDONED_SINCE)])
-    assert not (await world.ask(UPDATE_FEATURES, upgrade)).error_code
+    assert not (await world.ask(ApiKey.UPDATE_FEATURES, upgrade)).error_code
     await asyncio.sleep(0.2)
     assert await create(world, "after") == ErrorCode.INVALID_REPLICATION_FACTOR
     await world.node.stop()

@@ -5,9 +5,9 @@ from random import Random
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
 from tests.support.simulated_waiting import until
@@ -24,8 +24,8 @@ def test_a_voter_with_a_damaged_log_leaves_nobody_without_what_was_acknowledged(
 
     async def create(nodes: SimNodes, ask: int, name: str) -> None:
         client = nodes.client(ask)
-        client.use_newest(CREATE_TOPICS)
-        answer = await client.call(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
+        client.use_newest(ApiKey.CREATE_TOPICS)
+        answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
         assert answer.topics[0].error_code == ErrorCode.NONE
 
     async def main() -> None:

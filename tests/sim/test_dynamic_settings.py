@@ -2,6 +2,7 @@
 
 import logging
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -11,13 +12,14 @@ from kcli_protocol.messages.incremental_alter_configs import (
 from kcli_server.node import Node
 from tests.support.one_node import OneNode
 
-ALTER, BROKER, BROKER_LOGGER = 44, 4, 8
+BROKER = 4
+BROKER_LOGGER = 8
 
 
 async def alter(world: OneNode, kind: int, **values: str) -> int:
     rows = [AlterableConfig(name.replace("_", "."), 0, value) for name, value in values.items()]
     request = IncrementalAlterConfigsRequest([AlterConfigsResource(kind, "0", rows)])
-    (answer,) = (await world.ask(ALTER, request)).responses
+    (answer,) = (await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)).responses
     code: int = answer.error_code
     return code
 

@@ -6,10 +6,10 @@ from typing import NamedTuple
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import fetch, produce
 from kcli_protocol.records import batch, build
 from kcli_server.model.settings.broker_extensions import FAST_PATHS
-from tests.sim.client import FETCH, PRODUCE
 from tests.sim.doors import BIRTH_MS
 from tests.sim.one_partition import BROKERS, Three, play
 
@@ -39,12 +39,12 @@ async def talk(three: Three) -> Responses:
     await three.write("the leader knows that it leads")
     topic = three.nodes[0].broker.image.topics["t"]
     client = three.nodes.client(three.registration.leader)
-    client.use_newest(PRODUCE)
-    client.use_newest(FETCH)
+    client.use_newest(ApiKey.PRODUCE)
+    client.use_newest(ApiKey.FETCH)
     offsets, read = [], list[bytes]()
     for number, data in enumerate(batches()):
         rows = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
-        answer = await client.call(PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
+        answer = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
         (row,) = answer.responses[0].partition_responses
         assert not row.error_code
         offsets.append(row.base_offset)
@@ -55,7 +55,7 @@ async def talk(three: Three) -> Responses:
         request = fetch.FetchRequest(session_epoch=-1, max_wait_ms=500, min_bytes=1, topics=[
             fetch.FetchTopic("t", topic.topic_id, [want])
         ])  # fmt: skip
-        answer = await client.call(FETCH, request)
+        answer = await client.call(ApiKey.FETCH, request)
         read.append(bytes(answer.responses[0].partitions[0].records))
     await three.until(lambda: all(three.replica(each).hw == 1 + BATCHES for each in BROKERS))
     logs = [bytes(three.replica(each).read(0, 1 << 20, 1 + BATCHES, minimum_one=True).data) for each in BROKERS]

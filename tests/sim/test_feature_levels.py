@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import Rejected
 from kcli_protocol.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
 from kcli_server.log.meta_properties import UnusableDirectory
@@ -19,7 +20,6 @@ from tests.sim.nodes import DATA, SimNodes
 from tests.sim.one_partition import BROKERS, Three
 from tests.support.one_node import OneNode
 
-UPDATE_FEATURES = 57
 AFTER_4_4 = "It needs a release of Apache Kafka after 4.4, or a kcli that mirrors it."
 NEEDS_4_5 = (
     "metadata.version is 4.5-IV0 (34), and this node supports up to 4.4-IV2 (33). "
@@ -71,9 +71,9 @@ def test_a_cluster_keeps_its_levels_until_it_is_upgraded_while_it_serves() -> No
         assert [nodes[broker].broker.image.features for broker in BROKERS] == [former] * 3
 
         client = nodes.client(1)
-        client.use_newest(UPDATE_FEATURES)
+        client.use_newest(ApiKey.UPDATE_FEATURES)
         request = UpdateFeaturesRequest(5000, [FeatureUpdateKey(*row) for row in latest.items()])
-        response, _ = await asyncio.gather(client.call(UPDATE_FEATURES, request), three.write("b"))
+        response, _ = await asyncio.gather(client.call(ApiKey.UPDATE_FEATURES, request), three.write("b"))
         assert not response.error_code, response
         await three.whole("a", "b")
         assert [nodes[broker].broker.image.features for broker in BROKERS] == [latest] * 3

@@ -3,14 +3,13 @@
 import asyncio
 from random import Random
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import create_topics, delete_topics
 from kcli_server.broker.membership.repeated_requests import WHY
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.nodes import SimNodes
 
 BROKER = 3
-DELETE_TOPICS = 20
 
 
 async def cluster() -> SimNodes:
@@ -22,17 +21,17 @@ async def cluster() -> SimNodes:
 
 async def create(nodes: SimNodes, *names: str) -> list[tuple[str, ErrorCode, str | None]]:
     client = nodes.client(BROKER)
-    client.use_newest(CREATE_TOPICS)
+    client.use_newest(ApiKey.CREATE_TOPICS)
     rows = [create_topics.CreatableTopic(name, 1, 1) for name in names]
-    answer = await client.call(CREATE_TOPICS, create_topics.CreateTopicsRequest(rows, 30_000))
+    answer = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(rows, 30_000))
     return [(row.name, ErrorCode(row.error_code), row.error_message) for row in answer.topics]
 
 
 async def delete(nodes: SimNodes, name: str) -> ErrorCode:
     client = nodes.client(BROKER)
-    client.use_newest(DELETE_TOPICS)
+    client.use_newest(ApiKey.DELETE_TOPICS)
     rows = [delete_topics.DeleteTopicState(name)]
-    answer = await client.call(DELETE_TOPICS, delete_topics.DeleteTopicsRequest(topics=rows, timeout_ms=30_000))
+    answer = await client.call(ApiKey.DELETE_TOPICS, delete_topics.DeleteTopicsRequest(topics=rows, timeout_ms=30_000))
     return ErrorCode(answer.responses[0].error_code)
 
 

@@ -6,12 +6,12 @@ import json
 import pytest
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import fetch, produce
 from kcli_protocol.records import batch, build
 from kcli_server.metrics.pages import MAX_CONNECTIONS
 from kcli_server.model.settings.broker_extensions import FAST_PATHS
 from kcli_server.net.http_server import IDLE_SECONDS, MAX_HEADER_BYTES
-from tests.sim.client import FETCH, PRODUCE
 from tests.sim.doors import BIRTH_MS
 from tests.sim.monitor import LISTENER, PORT, Scrape, get
 from tests.sim.one_partition import BROKERS, Three, play
@@ -34,21 +34,21 @@ def test_counts_are_what_clients_did(off: str) -> None:
         leader, topic = three.registration.leader, three.nodes[0].broker.image.topics["t"]
         before = await scrape(three, leader)
         client = three.nodes.client(leader)
-        client.use_newest(PRODUCE)
-        client.use_newest(FETCH)
+        client.use_newest(ApiKey.PRODUCE)
+        client.use_newest(ApiKey.FETCH)
         written = read = 0
         for number in range(BATCHES):
             records = [batch.Record(each, BIRTH_MS, None, b"%d" % number * 9) for each in range(RECORDS)]
             data = bytes(build.build(records))
             rows = [produce.TopicProduceData("t", topic.topic_id, [produce.PartitionProduceData(0, data)])]
-            answer = await client.call(PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
+            answer = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, rows))
             assert not answer.responses[0].partition_responses[0].error_code
             written += len(data)
         for number in range(BATCHES):
             want = fetch.FetchPartition(0, fetch_offset=1 + number * RECORDS, partition_max_bytes=1)
             topics = [fetch.FetchTopic("t", topic.topic_id, [want])]
             request = fetch.FetchRequest(session_epoch=-1, max_wait_ms=500, min_bytes=1, topics=topics)
-            read += len((await client.call(FETCH, request)).responses[0].partitions[0].records)
+            read += len((await client.call(ApiKey.FETCH, request)).responses[0].partitions[0].records)
         await three.until(lambda: all(three.replica(each).hw == three.replica(leader).leo for each in BROKERS))
         after = {node: await scrape(three, node) for node in BROKERS}
 
@@ -64,10 +64,10 @@ def test_counts_are_what_clients_did(off: str) -> None:
         for node in {*BROKERS} - {leader}:
             assert after[node].value(f"{TOPICS}_replicationbytesin_total") == log_size
             assert after[node].value(f"{TOPICS}_messagesin_total") == 0
-        version = str(api.served_versions(PRODUCE)[1])
+        version = str(api.served_versions(ApiKey.PRODUCE)[1])
         assert grew(f"{REQUESTS}_requests_total", request="Produce", version=version) == BATCHES
         assert grew(f"{REQUESTS}_errors_total", request="Produce", error="NONE") == BATCHES
-        version = str(api.served_versions(FETCH)[1])
+        version = str(api.served_versions(ApiKey.FETCH)[1])
         fetches = after[leader].value(f"{REQUESTS}_requests_total", request="FetchConsumer", version=version)
         assert fetches == BATCHES
         assert sum(each.value("kafka_server_replicamanager_leadercount") for each in after.values()) == 1

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_replica_log_dirs import (
     AlterReplicaLogDir,
@@ -25,7 +26,6 @@ from tests.sim.client import Broken
 from tests.sim.one_partition import BROKERS, Three, play
 from tests.support.thorough import seeds
 
-ALTER_DIRS, DESCRIBE_DIRS = 34, 35
 ONE, TWO = "/data", "/other"
 DIRS = {"log.dirs": f"{ONE},{TWO}", "log.segment.delete.delay.ms": "1000"}
 SLOW = 20_000  # bytes a second
@@ -42,13 +42,13 @@ async def ask(three: Three, broker: int, api_key: int, request: Any) -> Any:
 
 async def move(three: Three, broker: int, path: str, topic: str = "t") -> ErrorCode:
     request = AlterReplicaLogDirsRequest([AlterReplicaLogDir(path, [AlterReplicaLogDirTopic(topic, [0])])])
-    answer = await ask(three, broker, ALTER_DIRS, request)
+    answer = await ask(three, broker, ApiKey.ALTER_REPLICA_LOG_DIRS, request)
     return ErrorCode(answer.results[0].partitions[0].error_code)
 
 
 async def described(three: Three, broker: int) -> dict[str, list[tuple[int, bool]]]:
     """(lag, whether it is a copy) of each row, by directory."""
-    answer = await ask(three, broker, DESCRIBE_DIRS, DescribeLogDirsRequest(None))
+    answer = await ask(three, broker, ApiKey.DESCRIBE_LOG_DIRS, DescribeLogDirsRequest(None))
     return {
         result.log_dir: [(row.offset_lag, row.is_future_key) for topic in result.topics for row in topic.partitions]
         for result in answer.results

@@ -6,13 +6,13 @@ from random import Random
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import find_coordinator, metadata
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNode, SimNodes
 from tests.support.one_node import OneNode
 
-METADATA, FIND_COORDINATOR = 3, 10
 BROKER = 3
 NOTHING_THERE = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
@@ -20,9 +20,9 @@ NOTHING_THERE = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 async def described(nodes: SimNodes, *names: str) -> tuple[dict[str | None, tuple[int, int]], int]:
     """Each topic's error and number of partitions, and how many brokers there are."""
     client = nodes.client(BROKER)
-    client.use_newest(METADATA)
+    client.use_newest(ApiKey.METADATA)
     answer = await client.call(
-        METADATA, metadata.MetadataRequest([metadata.MetadataRequestTopic(name=n) for n in names])
+        ApiKey.METADATA, metadata.MetadataRequest([metadata.MetadataRequestTopic(name=n) for n in names])
     )
     return {row.name: (row.error_code, len(row.partitions)) for row in answer.topics}, len(answer.brokers)
 
@@ -60,7 +60,7 @@ def test_why_there_is_no_coordinator_is_reported_and_logged_once(caplog: pytest.
         world = OneNode(properties="offsets.topic.replication.factor=3\n")
         await world.start()
         request = find_coordinator.FindCoordinatorRequest(coordinator_keys=["g"])
-        answers = [await world.ask(FIND_COORDINATOR, request) for _ in range(3)]
+        answers = [await world.ask(ApiKey.FIND_COORDINATOR, request) for _ in range(3)]
         errors = {(row.error_code, row.error_message) for answer in answers for row in answer.coordinators}
         assert errors == {(ErrorCode.COORDINATOR_NOT_AVAILABLE, WHY)}
         await world.node.stop()

@@ -5,9 +5,9 @@ from random import Random
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.loop import simulate
 from tests.sim.nodes import CONTROLLER_PORT, SimNode, SimNodes
 
@@ -29,8 +29,8 @@ class Divided(SimNodes):
 def test_a_node_that_elects_itself_deposes_nobody(seed: int, caplog: pytest.LogCaptureFixture) -> None:
     async def create(nodes: SimNodes, name: str) -> None:
         client = nodes.client(3)
-        client.use_newest(CREATE_TOPICS)
-        answer = await client.call(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
+        client.use_newest(ApiKey.CREATE_TOPICS)
+        answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(name, 1, 1)], 5000))
         assert answer.topics[0].error_code == ErrorCode.NONE
 
     async def main() -> None:

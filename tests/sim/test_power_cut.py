@@ -7,10 +7,10 @@ from types import FrameType
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import create_topics
 from kcli_server.broker.replication import alter_partition_manager as isr_changes
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
 
@@ -29,9 +29,9 @@ def _steps(partitions: int) -> int:
         nodes = SimNodes(Random(5), combined=3, properties={"fast.paths.off": ""})
         await nodes.up()
         client = nodes.client(0)
-        client.use_newest(CREATE_TOPICS)
+        client.use_newest(ApiKey.CREATE_TOPICS)
         request = create_topics.CreateTopicsRequest([create_topics.CreatableTopic("t", partitions, 3)], 5000)
-        assert (await client.call(CREATE_TOPICS, request)).topics[0].error_code == ErrorCode.NONE
+        assert (await client.call(ApiKey.CREATE_TOPICS, request)).topics[0].error_code == ErrorCode.NONE
         for node in nodes.nodes:
             nodes.crash(node.id)
             node.slow_s = SLOW_S

@@ -8,11 +8,11 @@ from uuid import UUID
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.broker_registration import BrokerRegistrationRequest, Feature, Listener
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from kcli_server.active_controller.broker_heartbeat_manager import REGISTER_BROKER
 from kcli_server.metadata.controller.controller_result import ControllerResult
 from kcli_server.metadata.image import Image
 from kcli_server.metadata.metadata_records import NoOpRecord
@@ -21,7 +21,6 @@ from kcli_server.model.features import LATEST_METADATA_VERSION
 from kcli_server.quorum.metadata_quorum import QUORUM_STATE
 from kcli_server.raft.election_state import parse_state
 from tests.sim import quorum_world
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.inodes import Temper
 from tests.sim.loop import simulate
 from tests.sim.nodes import DATA, SimNodes
@@ -109,9 +108,9 @@ def test_the_next_admin_operation_waits_for_an_election_and_not_for_a_time_out(s
         began = asyncio.get_running_loop().time()
         for ask in ((leader + 1) % 3, (leader + 2) % 3):
             client = nodes.client(ask)
-            client.use_newest(CREATE_TOPICS)
+            client.use_newest(ApiKey.CREATE_TOPICS)
             new_topic = CreatableTopic(f"asked-of-{ask}", 1, 1)
-            answer = await client.call(CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
+            answer = await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([new_topic], 5000))
             assert answer.topics[0].error_code == ErrorCode.NONE
         assert asyncio.get_running_loop().time() - began < 3
 
@@ -168,7 +167,7 @@ def test_a_second_node_with_the_same_id_is_refused_while_the_first_lives() -> No
         twin = next(broker for broker in nodes.brokers if broker not in nodes.voters)
         registered = nodes[leader].broker.image.brokers[NodeId(twin)]
         client = nodes.client(leader, controller=True)
-        client.use_newest(REGISTER_BROKER)
+        client.use_newest(ApiKey.BROKER_REGISTRATION)
         request = BrokerRegistrationRequest(
             twin,
             CLUSTER_ID,
@@ -177,7 +176,7 @@ def test_a_second_node_with_the_same_id_is_refused_while_the_first_lives() -> No
             [Feature("metadata.version", 1, 100)],
             log_dirs=[UUID(int=1 << 101)],
         )
-        answer = await client.call(REGISTER_BROKER, request)
+        answer = await client.call(ApiKey.BROKER_REGISTRATION, request)
         assert answer.error_code == ErrorCode.DUPLICATE_BROKER_REGISTRATION
         assert nodes[leader].broker.image.brokers[NodeId(twin)] == registered
 
@@ -190,8 +189,10 @@ def test_what_was_answered_survives_a_power_cut_of_all_at_once() -> None:
     async def main(nodes: SimNodes) -> None:
         for number in range(5):
             client = nodes.client(number % 3)
-            client.use_newest(CREATE_TOPICS)
-            answer = await client.call(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(f"t{number}", 1, 1)], 5000))
+            client.use_newest(ApiKey.CREATE_TOPICS)
+            answer = await client.call(
+                ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(f"t{number}", 1, 1)], 5000)
+            )
             assert answer.topics[0].error_code == ErrorCode.NONE
             for node in nodes.nodes:
                 nodes.crash(node.id, power=True, temper=Temper.LOSE)
@@ -237,9 +238,9 @@ def test_a_refusal_waits_for_what_it_was_read_from() -> None:
         answers = []
         for _ in range(2):
             client = nodes.client(leader)
-            client.use_newest(CREATE_TOPICS)
+            client.use_newest(ApiKey.CREATE_TOPICS)
             request = CreateTopicsRequest([CreatableTopic("pending", 1, 1)], 5000)
-            answers.append(asyncio.ensure_future(client.call(CREATE_TOPICS, request)))
+            answers.append(asyncio.ensure_future(client.call(ApiKey.CREATE_TOPICS, request)))
         done, _ = await asyncio.wait(answers, timeout=1)
         assert not done
         nodes.network.mend()

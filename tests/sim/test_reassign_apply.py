@@ -13,9 +13,9 @@ from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.plan.next_batch import Pace
 from kcli.reassignments.plan.throttles import FOLLOWER_RATE, FOLLOWERS
 from kcli.reassignments.throttles import read_throttles
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import produce
 from kcli_protocol.records import batch, build
-from tests.sim.client import PRODUCE
 from tests.sim.doors import BIRTH_MS
 from tests.sim.kcli_admin import SimAdmin, without_threads
 from tests.sim.loop import SimLoop
@@ -56,12 +56,12 @@ class Cluster:
 
     async def _fill(self, target):
         client = self.nodes.client(target.replicas[0])
-        client.use_newest(PRODUCE)
+        client.use_newest(ApiKey.PRODUCE)
         data = produce.TopicProduceData(
             TOPIC, self.topic.topic_id, [produce.PartitionProduceData(target.partition, RECORDS)]
         )
         for _ in range(PARTITION_BYTES // BATCH_BYTES):
-            response = await client.call(PRODUCE, produce.ProduceRequest(None, -1, 5000, [data]))
+            response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, [data]))
             assert response.responses[0].partition_responses[0].error_code == 0
         client.disconnect()
 

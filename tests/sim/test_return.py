@@ -3,9 +3,9 @@
 import asyncio
 from random import Random
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import create_topics
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.loop import simulate
 from tests.sim.nodes import SimNodes
 
@@ -19,9 +19,9 @@ def test_replicas_are_in_sync_as_soon_as_their_broker_may_be() -> None:
         nodes = SimNodes(Random(5), combined=3)
         await nodes.up()
         client = nodes.client(0)
-        client.use_newest(CREATE_TOPICS)
+        client.use_newest(ApiKey.CREATE_TOPICS)
         topics = [create_topics.CreatableTopic(f"t-{number}", 10, 3) for number in range(TOPICS)]
-        answer = await client.call(CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
+        answer = await client.call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
         assert {row.error_code for row in answer.topics} == {ErrorCode.NONE}
         await nodes.stop(2)
         nodes.launch(2)

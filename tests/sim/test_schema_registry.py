@@ -6,13 +6,12 @@ import json
 import h11
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import create_topics, delete_topics, produce
 from kcli_protocol.records import batch, build
 from kcli_server.schema_registry.schemas_topic import SchemasTopic
-from tests.sim.client import CREATE_TOPICS
 from tests.sim.registry import Registries
 
-PRODUCE, DELETE_TOPICS = 0, 20
 DELETION = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState("_schemas")], timeout_ms=5000)
 
 
@@ -106,14 +105,14 @@ async def send(registries: Registries, api_key: int, request: object, node: int 
 async def create_topic(registries: Registries, partitions: int, replicas: int = 1, **settings: str) -> None:
     configs = [create_topics.CreatableTopicConfig(name.replace("_", "."), value) for name, value in settings.items()]
     topic = create_topics.CreatableTopic("_schemas", partitions, replicas, configs=configs)
-    await send(registries, CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000))
+    await send(registries, ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest([topic], timeout_ms=5000))
 
 
 async def test_a_topic_that_would_lose_schemas_is_not_written() -> None:
     registries = await started(count=1)
     await create_topic(registries, 1)
     assert "its cleanup.policy is not compact" in (await registries.register("s", "int"))["message"]
-    await send(registries, DELETE_TOPICS, DELETION)
+    await send(registries, ApiKey.DELETE_TOPICS, DELETION)
     await create_topic(registries, 2, cleanup_policy="compact")
     assert "Deleting it loses all schemas, so save them first" in (await registries.register("s", "int"))["message"]
 
@@ -123,7 +122,7 @@ async def test_no_id_is_given_again_after_the_topic_was_deleted(caplog: pytest.L
     registries = await started()
     assert (await registries.register("s", "int"))["id"] == 1
     await asyncio.sleep(1)
-    await send(registries, DELETE_TOPICS, DELETION)
+    await send(registries, ApiKey.DELETE_TOPICS, DELETION)
     await registries.nodes.stop(1)
     registries.nodes.launch(1)
     await registries.nodes.ready(1)
@@ -147,7 +146,7 @@ async def test_the_records_of_other_clients_let_no_id_be_given_twice(seed: int) 
     rows = [produce.TopicProduceData("_schemas", topic_id, [produce.PartitionProduceData(0, build.build([tombstone]))])]
     registrations = asyncio.gather(*(registries.register(f"s{n}", fixed(n), node=n % 3) for n in range(30)))
     while not registrations.done():
-        await send(registries, PRODUCE, produce.ProduceRequest(acks=1, timeout_ms=5000, topic_data=rows), leader)
+        await send(registries, ApiKey.PRODUCE, produce.ProduceRequest(acks=1, timeout_ms=5000, topic_data=rows), leader)
     assert sorted(response["id"] for response in await registrations) == [*range(1, 31)]
 
 

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.hashing import partition_for
 from kcli_protocol.ids import OFFSETS_TOPIC
@@ -28,7 +29,6 @@ from tests.sim.updated_world import Groups, run
 from tests.support.thorough import seeds
 from tests.support.version_0_1 import version_0_1
 
-OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, LIST_GROUPS, DELETE_GROUPS = 8, 9, 10, 16, 42
 # The last one: a coordinator that has yet to hear of the topic.
 PASSING = (
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -89,7 +89,7 @@ class Cluster:
             while True:
                 await asyncio.sleep(0.1)
                 try:
-                    row = (await self._call(self._any(), FIND_COORDINATOR, 4, _where(group))).coordinators[0]
+                    row = (await self._call(self._any(), ApiKey.FIND_COORDINATOR, 4, _where(group))).coordinators[0]
                     if not row.error_code:
                         answer = await self._call(row.node_id, key, version, request)
                         if code(answer) not in PASSING:
@@ -110,7 +110,9 @@ class Cluster:
 
     async def commit(self, group: str, offset: int) -> None:
         topic = OffsetCommitRequestTopic(OFFSETS_TOPIC, partitions=[OffsetCommitRequestPartition(0, offset)])
-        answer = await self.ask(group, OFFSET_COMMIT, 9, OffsetCommitRequest(group, topics=[topic]), _commit_code)
+        answer = await self.ask(
+            group, ApiKey.OFFSET_COMMIT, 9, OffsetCommitRequest(group, topics=[topic]), _commit_code
+        )
         assert _commit_code(answer) == ErrorCode.NONE
 
     async def offsets(self) -> dict[str, int]:
@@ -118,13 +120,13 @@ class Cluster:
         results = {}
         for group in NAMES:
             request = OffsetFetchRequest(groups=[OffsetFetchRequestGroup(group, topics=None)])
-            answer = await self.ask(group, OFFSET_FETCH, 8, request, lambda each: int(each.groups[0].error_code))
+            answer = await self.ask(group, ApiKey.OFFSET_FETCH, 8, request, lambda each: int(each.groups[0].error_code))
             for topic in answer.groups[0].topics:
                 results[group] = topic.partitions[0].committed_offset
         return results
 
     async def listed(self) -> list[str]:
-        answers = [await self._call(node.id, LIST_GROUPS, 5, ListGroupsRequest()) for node in self.nodes.nodes]
+        answers = [await self._call(node.id, ApiKey.LIST_GROUPS, 5, ListGroupsRequest()) for node in self.nodes.nodes]
         return sorted(group.group_id for answer in answers for group in answer.groups)
 
     def ends(self) -> list[int]:
@@ -161,7 +163,7 @@ def test_offsets_are_found_after_an_update_and_deleted_ones_stay_deleted(nodes: 
         assert await cluster.listed() == sorted(expected), "each group is in one place"
         moved = next(group for group in NAMES if _moves(group))
         request = DeleteGroupsRequest([moved])
-        await cluster.ask(moved, DELETE_GROUPS, 2, request, lambda answer: int(answer.results[0].error_code))
+        await cluster.ask(moved, ApiKey.DELETE_GROUPS, 2, request, lambda answer: int(answer.results[0].error_code))
         del expected[moved]
         ends = cluster.ends()
         await cluster.restart()

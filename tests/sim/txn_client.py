@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 from random import Random
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import TopicId
 from kcli_protocol.messages.add_offsets_to_txn import AddOffsetsToTxnRequest
@@ -29,8 +30,6 @@ from tests.sim.actors import Place
 from tests.sim.client import Broken, Client
 from tests.support.txn_history import Attempt
 
-PRODUCE, OFFSET_FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID = 0, 9, 10, 22
-ADD_PARTITIONS, ADD_OFFSETS, END_TXN, TXN_OFFSET_COMMIT = 24, 25, 26, 28
 OF_GROUP, OF_TRANSACTION = 0, 1
 PATIENCE_S, RETRY_S = 12.0, 0.1
 TIMEOUT_MS = 3000
@@ -117,7 +116,7 @@ class TxnClient:
 
     async def init(self) -> None:
         request = InitProducerIdRequest(self.id, TIMEOUT_MS)
-        answer = await self._of(OF_TRANSACTION, self.id, INIT_PRODUCER_ID, 5, request, lambda a: a.error_code)
+        answer = await self._of(OF_TRANSACTION, self.id, ApiKey.INIT_PRODUCER_ID, 5, request, lambda a: a.error_code)
         self.producer, self._sequences = (answer.producer_id, answer.producer_epoch), {}
 
     async def position(self, group: str, source: Place) -> int:
@@ -129,14 +128,14 @@ class TxnClient:
             row = answer.groups[0]
             return int(row.error_code or row.topics[0].partitions[0].error_code)
 
-        answer = await self._of(OF_GROUP, group, OFFSET_FETCH, 8, request, code)
+        answer = await self._of(OF_GROUP, group, ApiKey.OFFSET_FETCH, 8, request, code)
         return max(int(answer.groups[0].topics[0].partitions[0].committed_offset), 0)
 
     async def write(self, place: Place, values: list[str]) -> None:
         if not self.v2:
             topic = AddPartitionsToTxnTopic(place.topic, [place.index])
             request = AddPartitionsToTxnRequest((), self.id, *self.producer, [topic])
-            await self._of(OF_TRANSACTION, self.id, ADD_PARTITIONS, 3, request, _first_row)
+            await self._of(OF_TRANSACTION, self.id, ApiKey.ADD_PARTITIONS_TO_TXN, 3, request, _first_row)
         base = self._sequences.get(str(place), 0)
         producer_id, epoch = self.producer
         records = [Record(0, self._now_ms(), b"k", value.encode()) for value in values]
@@ -145,7 +144,9 @@ class TxnClient:
         named = TopicProduceData(place.topic, self._topic_id(place.topic), rows)
         version = 12 if self.v2 else 11
         await self._again(
-            lambda: self.hosts.call(self._leader(place), PRODUCE, version, ProduceRequest(self.id, -1, 2000, [named])),
+            lambda: self.hosts.call(
+                self._leader(place), ApiKey.PRODUCE, version, ProduceRequest(self.id, -1, 2000, [named])
+            ),
             lambda answer: answer.responses[0].partition_responses[0].error_code,
         )
         self._sequences[str(place)] = base + len(values)
@@ -153,7 +154,7 @@ class TxnClient:
     async def commit_offset(self, group: str, source: Place, offset: int) -> None:
         if not self.v2:
             added = AddOffsetsToTxnRequest(self.id, *self.producer, group)
-            await self._of(OF_TRANSACTION, self.id, ADD_OFFSETS, 3, added, lambda a: a.error_code)
+            await self._of(OF_TRANSACTION, self.id, ApiKey.ADD_OFFSETS_TO_TXN, 3, added, lambda a: a.error_code)
         rows = [
             TxnOffsetCommitRequestTopic(
                 source.topic, partitions=[TxnOffsetCommitRequestPartition(source.index, offset)]
@@ -163,7 +164,7 @@ class TxnClient:
         await self._of(
             OF_GROUP,
             group,
-            TXN_OFFSET_COMMIT,
+            ApiKey.TXN_OFFSET_COMMIT,
             5 if self.v2 else 3,
             request,
             lambda a: a.topics[0].partitions[0].error_code,
@@ -171,7 +172,9 @@ class TxnClient:
 
     async def end(self, commit: bool) -> None:
         request = EndTxnRequest(self.id, *self.producer, commit)
-        answer = await self._of(OF_TRANSACTION, self.id, END_TXN, 5 if self.v2 else 3, request, lambda a: a.error_code)
+        answer = await self._of(
+            OF_TRANSACTION, self.id, ApiKey.END_TXN, 5 if self.v2 else 3, request, lambda a: a.error_code
+        )
         if self.v2:
             self.producer, self._sequences = (answer.producer_id, answer.producer_epoch), {}
 
@@ -186,7 +189,7 @@ class TxnClient:
             found = self._coordinators.get((kind, key))
             if found is None:
                 wanted = FindCoordinatorRequest(key_type=kind, coordinator_keys=[key])
-                coordinator = (await self.hosts.call(None, FIND_COORDINATOR, 4, wanted)).coordinators[0]
+                coordinator = (await self.hosts.call(None, ApiKey.FIND_COORDINATOR, 4, wanted)).coordinators[0]
                 if coordinator.error_code:
                     raise Broken(f"no coordinator: {coordinator.error_code}")
                 found = self._coordinators[kind, key] = coordinator.node_id

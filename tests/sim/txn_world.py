@@ -12,6 +12,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NO_LEADER
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
@@ -27,7 +28,7 @@ from tests.sim.story import unheard
 from tests.sim.txn_client import Copier, Hosts, TxnClient
 from tests.support.txn_history import Read, TxnHistory, check
 
-FETCH, READ_COMMITTED = 1, 1
+READ_COMMITTED = 1
 SOURCES = (Place("plain", 0), Place("plain", 1))  # whose records are the numbers from 0 on, and stand nowhere
 NUMBERS_OF_SHARDS = ("transaction.state.log.num.partitions", "offsets.topic.num.partitions")
 TRANSACTIONAL = QUIET | {
@@ -142,7 +143,7 @@ class World(replicated_world.World):
             max_wait_ms=100, min_bytes=1, max_bytes=1 << 16, isolation_level=READ_COMMITTED, topics=[topic]
         )
         try:
-            answer = await hosts.call(leader, FETCH, 12, request)
+            answer = await hosts.call(leader, ApiKey.FETCH, 12, request)
         except Broken:
             return [], position, (-1, -1)
         row = answer.responses[0].partitions[0]

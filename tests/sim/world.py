@@ -16,12 +16,13 @@ from dataclasses import dataclass
 from random import Random
 
 from kcli_protocol.ids import DirectoryId, NodeId, TopicId
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from kcli_server import config as node_config
 from kcli_server.log import meta_properties
 from kcli_server.log.log_owner import StorageFailed
 from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.node import CannotStart, Node
-from tests.sim.actors import EARLIEST, LATEST, Consumer, Place, Producer, Scene, end_of
+from tests.sim.actors import Consumer, Place, Producer, Scene, end_of
 from tests.sim.admin import Admin
 from tests.sim.client import Client
 from tests.sim.disk import MemoryDisk

@@ -12,8 +12,8 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection, properties
 from kcli.client.model import NewTopic
 from kcli.client.model.groups import CommittedOffset
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli_protocol.records import batch, body
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.waiting import until
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")

@@ -15,6 +15,7 @@ from random import Random
 from typing import Any, cast
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import BrokerEpoch, DirectoryId, LeaderEpoch, NodeId, TopicId
 from kcli_protocol.messages.allocate_producer_ids import AllocateProducerIdsResponse
@@ -23,11 +24,7 @@ from kcli_protocol.messages.create_topics import CreatableTopicResult, CreateTop
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from kcli_server import apis, authentication, config, dispatch
-from kcli_server.active_controller.broker_heartbeat_manager import (
-    ALLOCATE_PRODUCER_IDS,
-    CREATE_TOPICS,
-    BrokerHeartbeatManager,
-)
+from kcli_server.active_controller.broker_heartbeat_manager import BrokerHeartbeatManager
 from kcli_server.active_controller.controller import ActiveController
 from kcli_server.background.inline_workers import InlineWorkers
 from kcli_server.broker.broker import Broker
@@ -71,7 +68,7 @@ class LoneController:
     active, kraft_version = True, 0
 
     def __init__(self, make: Callable[[str, int], None]) -> None:
-        self.local_handlers = {ALLOCATE_PRODUCER_IDS: self._allocate, CREATE_TOPICS: self._create}
+        self.local_handlers = {ApiKey.ALLOCATE_PRODUCER_IDS: self._allocate, ApiKey.CREATE_TOPICS: self._create}
         self._next, self._make = 1000, make
 
     async def _allocate(self, _: Any) -> AllocateProducerIdsResponse:

@@ -3,6 +3,7 @@
 from typing import Any
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.fetch import (
     FetchPartition,
     FetchRequest,
@@ -53,5 +54,5 @@ def append(p: DataPlane, topic: str = "a", index: int = 0, n: int = 1, size: int
 async def fetch(p: DataPlane, *topics: FetchTopic, version: int = 12, **options: Any) -> FetchResponse:
     response = await p.ask(request(*topics, **options), version)
     assert isinstance(response, FetchResponse)
-    api.encode_response_pieces(1, version, response)
+    api.encode_response_pieces(ApiKey.FETCH, version, response)
     return response

@@ -53,13 +53,13 @@ from kcli_protocol.messages.produce import (
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateResponse
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeResponse
 from kcli_protocol.records import body
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.partition_log import PartitionLog
 from tests.support.scripted import HANG_UP, KEYS, SILENCE, ScriptedBroker
 
 DROP, LOSE, MOVE, FORGET, STALL = "drop", "lose", "move", "forget", "stall"
 OUT_OF_RANGE, UNKNOWN_TOPIC, NOT_LEADER, MESSAGE_TOO_LARGE, INVALID_TOPIC = 1, 3, 6, 10, 17
 FENCED_LEADER_EPOCH, REBOOTSTRAP_REQUIRED = 74, 129
-EARLIEST, LATEST = -2, -1
 
 
 class LogCluster:

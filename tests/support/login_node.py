@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
@@ -9,7 +10,6 @@ from kcli_security import login
 from tests.sim.client import Connection
 from tests.support.one_node import OneNode
 
-HANDSHAKE, VERSIONS, AUTHENTICATE, DESCRIBE_SCRAM, ALTER_SCRAM, DESCRIBE_CLUSTER = 17, 18, 36, 50, 51, 60
 PORT = 9094
 PROPERTIES = f"""
 listeners=PLAINTEXT://node:9092,CONTROLLER://node:9093,SASL_PLAINTEXT://node:{PORT}
@@ -32,12 +32,12 @@ class World(OneNode):
     ) -> Any:
         """The last answer to a whole log-in."""
         there = connection or await self.connect()
-        begun = await there.send(HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
+        begun = await there.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
         assert begun.error_code == ErrorCode.NONE
         talk = login.conversation(mechanism, {"username": user, "password": password}, {}, "broker")
         answer, said = None, next(talk)
         while True:
-            answer = await there.send(AUTHENTICATE, 2, SaslAuthenticateRequest(said))
+            answer = await there.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(said))
             if answer.error_code:
                 return answer
             try:

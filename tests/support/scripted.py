@@ -18,6 +18,7 @@ from types import TracebackType
 from typing import Any, Self
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
 from kcli_protocol.messages.index import APIS
 
@@ -119,7 +120,7 @@ class ScriptedBroker:
         return time.monotonic() + lifetime_ms / 1000 + self._slack_s if lifetime_ms else end
 
     def _answer(self, key: int, request: Any) -> Any:
-        if key == api.API_VERSIONS and key not in self._answers:
+        if key == ApiKey.API_VERSIONS and key not in self._answers:
             rows = [
                 ApiVersion(api_key=k, min_version=low, max_version=high) for k, (low, high) in self._versions.items()
             ]

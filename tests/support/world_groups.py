@@ -24,11 +24,12 @@ from kcli.client.model.groups import (
     GroupListing,
     GroupMember,
 )
-from kcli.client.model.offsets import EARLIEST, EARLIEST_LOCAL, LATEST, MAX_TIMESTAMP, LogPosition, Place
+from kcli.client.model.offsets import LogPosition, Place
 from kcli.client.model.replicas import ReplicaData
 from kcli.client.model.transactions import ActiveProducer
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.errors import Refused
+from kcli_protocol.special_timestamps import EARLIEST, EARLIEST_LOCAL, LATEST, MAX_TIMESTAMP
 
 OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NO_COORDINATOR, UNKNOWN_MEMBER, UNSUPPORTED = 1, 3, 5, 15, 25, 35
 NON_EMPTY, NOT_FOUND, SUBSCRIBED = 68, 69, 86

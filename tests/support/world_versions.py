@@ -7,8 +7,9 @@ from collections.abc import Mapping
 
 from kcli.client.model import Broker
 from kcli.errors import Unreachable
+from kcli_protocol.api_keys import ApiKey
 
-SPOKEN = {1: (4, 18), 3: (0, 13), 18: (0, 4)}
+SPOKEN = {ApiKey.FETCH: (4, 18), ApiKey.METADATA: (0, 13), ApiKey.API_VERSIONS: (0, 4)}
 
 
 class VersionsWorld:

@@ -16,6 +16,7 @@ from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
 from kcli.errors import Refused, Setup, Unreachable
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 
@@ -146,7 +147,7 @@ class BlockingConnection:
 
     def _request_versions(self, timeout_s: float) -> Mapping[int, tuple[int, int]]:
         """The oldest and newest version of each API that the broker supports, by API key."""
-        (response,) = self._exchange(api.API_VERSIONS, 0, [b""], timeout_s, "ApiVersions")
+        (response,) = self._exchange(ApiKey.API_VERSIONS, 0, [b""], timeout_s, "ApiVersions")
         try:
             code, versions = frames.decode_first_api_versions(response)
         except struct.error as error:
@@ -181,15 +182,15 @@ class BlockingConnection:
         except TimeoutError as error:
             raise NoResponse(
                 f"The broker at {self.named} did not answer {name} within {in_seconds(timeout_s)}",
-                "Is this the port of a Kafka broker?" if key == api.API_VERSIONS else None,
+                "Is this the port of a Kafka broker?" if key == ApiKey.API_VERSIONS else None,
             ) from error
         except OSError as error:
-            if key == api.API_VERSIONS:
+            if key == ApiKey.API_VERSIONS:
                 raise sockets.early_end(self.address, error, name) from error
             raise error_class(
                 f"The broker at {self.named} closed the connection during {name}", self._login_advice
             ) from error
-        if key != api.API_VERSIONS:
+        if key != ApiKey.API_VERSIONS:
             self._login_advice = None
         self._last_used_s = self._clock()
         return responses

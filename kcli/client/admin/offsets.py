@@ -11,18 +11,17 @@ from kcli.client.admin import response_values
 from kcli.client.admin.retries import chunks
 from kcli.client.admin.routing import LEADER_ERRORS, Routing, partitions_by_topic
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import (
+from kcli.client.model.offsets import LogPosition, Place
+from kcli.client.model.replicas import ReplicaData
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import (
     EARLIEST_LOCAL,
     EARLIEST_PENDING_UPLOAD,
     LATEST,
     LATEST_TIERED,
     MAX_TIMESTAMP,
-    LogPosition,
-    Place,
 )
-from kcli.client.model.replicas import ReplicaData
-from kcli.errors import Refused
-from kcli_protocol.errors import ErrorCode
 
 # The version of ListOffsets from which brokers know each of these.
 SINCE = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}

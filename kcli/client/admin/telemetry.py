@@ -8,18 +8,18 @@ from kcli import __version__
 from kcli.client.admin import response_values
 from kcli.client.admin.routing import Routing
 from kcli.client.model.telemetry import ClientTelemetry
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import uuid_text
 from kcli_protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from kcli_protocol.messages.read_telemetry import ReadTelemetryRequest, ReadTelemetryResponse, TelemetryPush
 
-READ_TELEMETRY = 10714
 PAGE_BYTES = 4 << 20
 
 
 def read_telemetry(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] | None:
     listed: ApiVersionsResponse = kafka.request_from(broker, ApiVersionsRequest("kcli", __version__))
     response_values.raise_error(listed)
-    if not any(row.api_key == READ_TELEMETRY for row in listed.api_keys):
+    if not any(row.api_key == ApiKey.READ_TELEMETRY for row in listed.api_keys):
         return None
     pushes: list[ClientTelemetry] = []
     number, more = 0, True

@@ -25,17 +25,19 @@ from kcli.client.consumer.offset_lookup import RETRIABLE, FoundOffset, OffsetLoo
 from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli.client.consumer.visible_batches import VisibleBatches
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import BY_DURATION, EARLIEST, FETCH, LATEST, RESETS, TOPIC_IDS
+from kcli.client.pipeline.api_versions import BY_DURATION, RESETS, TOPIC_IDS
 from kcli.client.pipeline.client_settings import FetchSettings
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat, last_header, split_batches
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA, Topic
 from kcli.errors import Failure, Refused, error_message
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID
 from kcli_protocol.messages.fetch import FetchResponse
 from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
 class OffsetOutOfRange(Failure):
@@ -448,7 +450,7 @@ class Fetcher:
 
         deadline_ms = now_ms + settings.max_wait_ms + self._network.settings.request_timeout_ms
         connection.request(
-            FETCH,
+            ApiKey.FETCH,
             fetch_request.build_request(limits, settings.committed, topics),
             deadline_ms,
             on_response,

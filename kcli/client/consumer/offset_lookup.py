@@ -4,10 +4,10 @@ from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import LIST_OFFSETS
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA
 from kcli.errors import Failure, Refused, error_message
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.list_offsets import (
     ListOffsetsPartition,
@@ -103,7 +103,7 @@ class OffsetRequests:
                     self._network.refresh_metadata()
                 on_offsets(offsets)
 
-            connection.request(LIST_OFFSETS, request, self._network.now_ms() + timeout_ms, on_response)
+            connection.request(ApiKey.LIST_OFFSETS, request, self._network.now_ms() + timeout_ms, on_response)
             requested += keys
         return requested
 

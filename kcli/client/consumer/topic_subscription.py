@@ -7,10 +7,10 @@ from typing import NamedTuple
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import topic_suggestions
-from kcli.client.pipeline.api_versions import EARLIEST
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST
 
 REFRESH_MS = 1_000  # how often the metadata of a missing topic is requested
 NEVER = float("-inf")

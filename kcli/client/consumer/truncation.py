@@ -11,9 +11,10 @@ from typing import NamedTuple
 
 from kcli.client.consumer.offset_lookup import NO_REPLICA, RETRIABLE
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import OFFSET_FOR_LEADER_EPOCH, group_by_topic
+from kcli.client.pipeline.api_versions import group_by_topic
 from kcli.client.pipeline.network import Network
 from kcli.errors import Failure, Refused
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderEpochRequest,
@@ -94,14 +95,14 @@ def request_epoch_ends(network: Network, epochs: Mapping[TopicPartition, int], o
             continue
         requested += rows
         try:
-            connection.version(OFFSET_FOR_LEADER_EPOCH)
+            connection.version(ApiKey.OFFSET_FOR_LEADER_EPOCH)
         except Refused:
             # Brokers before Kafka 2.3 answer this only to other brokers.
             on_ends(dict.fromkeys(rows, EpochEnd(ErrorCode.NONE)))
             continue
         topics = [OffsetForLeaderTopic(name, list(parts.values())) for name, parts in group_by_topic(rows).items()]
         connection.request(
-            OFFSET_FOR_LEADER_EPOCH,
+            ApiKey.OFFSET_FOR_LEADER_EPOCH,
             OffsetForLeaderEpochRequest(NO_REPLICA, topics),
             network.now_ms() + network.settings.request_timeout_ms,
             partial(_on_response, network, list(rows), on_ends),

@@ -4,10 +4,6 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 
-# Special timestamps: the end, the start, the record with the largest timestamp, the first offset on the brokers' own
-# disks, the last offset in remote storage, the first offset that still has to be copied there.
-LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = -1, -2, -3, -4, -5, -6
-
 Place = tuple[TopicPartition, int]  # an offset of a partition
 
 

@@ -6,51 +6,63 @@ The messages are those of `kcli_protocol.messages`; a `BrokerConnection` sends t
 from collections.abc import Iterable, Mapping
 from typing import TypeVar
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.index import APIS
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Name = TypeVar("Name")  # a topic's name or its id
 Value = TypeVar("Value")
 
-PRODUCE, FETCH, LIST_OFFSETS, METADATA, API_VERSIONS, INIT_PRODUCER_ID = 0, 1, 2, 3, 18, 22
-OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = range(8, 15)
-OFFSET_FOR_LEADER_EPOCH, ADD_PARTITIONS_TO_TXN, END_TXN = 23, 24, 26
-CONSUMER_GROUP_HEARTBEAT = 68
-SHARE_GROUP_HEARTBEAT, SHARE_FETCH, SHARE_ACKNOWLEDGE = 76, 78, 79
 
 # The oldest and newest versions that this client supports. Kafka has had the oldest since 0.11.
 VERSIONS = {
-    PRODUCE: (3, 13),
-    FETCH: (4, 17),
-    LIST_OFFSETS: (1, 10),
-    METADATA: (4, 13),
-    API_VERSIONS: (0, 3),
-    INIT_PRODUCER_ID: (0, 5),
-    OFFSET_FOR_LEADER_EPOCH: (3, 4),
-    OFFSET_COMMIT: (3, 9),  # version 10 identifies topics by id
-    OFFSET_FETCH: (3, 7),  # version 8 takes several groups
-    FIND_COORDINATOR: (1, 3),  # version 4 takes several keys
-    JOIN_GROUP: (2, 9),
-    HEARTBEAT: (1, 4),
-    LEAVE_GROUP: (1, 5),
-    SYNC_GROUP: (1, 5),
-    CONSUMER_GROUP_HEARTBEAT: (0, 0),  # version 1 adds regular expressions
-    SHARE_GROUP_HEARTBEAT: (1, 1),
-    SHARE_FETCH: (1, 2),
-    SHARE_ACKNOWLEDGE: (1, 2),
-    ADD_PARTITIONS_TO_TXN: (0, 3),  # version 4 is for brokers
-    END_TXN: (0, 5),
+    ApiKey.PRODUCE: (3, 13),
+    ApiKey.FETCH: (4, 17),
+    ApiKey.LIST_OFFSETS: (1, 10),
+    ApiKey.METADATA: (4, 13),
+    ApiKey.API_VERSIONS: (0, 3),
+    ApiKey.INIT_PRODUCER_ID: (0, 5),
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: (3, 4),
+    ApiKey.OFFSET_COMMIT: (3, 9),  # version 10 identifies topics by id
+    ApiKey.OFFSET_FETCH: (3, 7),  # version 8 takes several groups
+    ApiKey.FIND_COORDINATOR: (1, 3),  # version 4 takes several keys
+    ApiKey.JOIN_GROUP: (2, 9),
+    ApiKey.HEARTBEAT: (1, 4),
+    ApiKey.LEAVE_GROUP: (1, 5),
+    ApiKey.SYNC_GROUP: (1, 5),
+    ApiKey.CONSUMER_GROUP_HEARTBEAT: (0, 0),  # version 1 adds regular expressions
+    ApiKey.SHARE_GROUP_HEARTBEAT: (1, 1),
+    ApiKey.SHARE_FETCH: (1, 2),
+    ApiKey.SHARE_ACKNOWLEDGE: (1, 2),
+    ApiKey.ADD_PARTITIONS_TO_TXN: (0, 3),  # version 4 is for brokers
+    ApiKey.END_TXN: (0, 5),
 }
 # From this version on, a broker that throttles a client responds first, and then reads no request for
 # `throttle_time_ms`. In older versions it delays the response (KIP-219).
 THROTTLED_FROM = {
-    PRODUCE: 6, FETCH: 8, LIST_OFFSETS: 3, METADATA: 6, API_VERSIONS: 2, OFFSET_COMMIT: 4, OFFSET_FETCH: 4,
-    FIND_COORDINATOR: 2, JOIN_GROUP: 3, HEARTBEAT: 2, LEAVE_GROUP: 2, SYNC_GROUP: 2, INIT_PRODUCER_ID: 1,
-    ADD_PARTITIONS_TO_TXN: 1, END_TXN: 1, CONSUMER_GROUP_HEARTBEAT: 0, SHARE_GROUP_HEARTBEAT: 1, SHARE_FETCH: 1,
-    SHARE_ACKNOWLEDGE: 1, OFFSET_FOR_LEADER_EPOCH: 2,
-}  # fmt: skip
+    ApiKey.PRODUCE: 6,
+    ApiKey.FETCH: 8,
+    ApiKey.LIST_OFFSETS: 3,
+    ApiKey.METADATA: 6,
+    ApiKey.API_VERSIONS: 2,
+    ApiKey.OFFSET_COMMIT: 4,
+    ApiKey.OFFSET_FETCH: 4,
+    ApiKey.FIND_COORDINATOR: 2,
+    ApiKey.JOIN_GROUP: 3,
+    ApiKey.HEARTBEAT: 2,
+    ApiKey.LEAVE_GROUP: 2,
+    ApiKey.SYNC_GROUP: 2,
+    ApiKey.INIT_PRODUCER_ID: 1,
+    ApiKey.ADD_PARTITIONS_TO_TXN: 1,
+    ApiKey.END_TXN: 1,
+    ApiKey.CONSUMER_GROUP_HEARTBEAT: 0,
+    ApiKey.SHARE_GROUP_HEARTBEAT: 1,
+    ApiKey.SHARE_FETCH: 1,
+    ApiKey.SHARE_ACKNOWLEDGE: 1,
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: 2,
+}
 TOPIC_IDS = 13  # from this version of Produce and Fetch on, topics are identified by id (KIP-516)
 
-EARLIEST, LATEST = -2, -1  # special timestamps of ListOffsets
 # A start that is never sent: the first record within the duration of auto.offset.reset=by_duration (KIP-1106).
 BY_DURATION = -1_000
 # Where each auto.offset.reset starts; "none" has no start.

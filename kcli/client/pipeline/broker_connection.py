@@ -25,13 +25,14 @@ from kcli import __version__
 from kcli.client.connection import Address
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.pipeline import api_versions
-from kcli.client.pipeline.api_versions import API_VERSIONS, METADATA, THROTTLED_FROM, VERSIONS, api_name
+from kcli.client.pipeline.api_versions import THROTTLED_FROM, VERSIONS, api_name
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
 from kcli.errors import Failure, HungUp, Refused, Unreachable
 from kcli_protocol import api as protocol
 from kcli_protocol import frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import RequestHeader
@@ -339,7 +340,7 @@ class BrokerConnection:
         def on_final_response(bodies: Sequence[memoryview | None]) -> None:
             self._final_request = 0
 
-        self.request_encoded(API_VERSIONS, 0, [[]], self._now_ms() + timeout_ms, on_final_response)
+        self.request_encoded(ApiKey.API_VERSIONS, 0, [[]], self._now_ms() + timeout_ms, on_final_response)
         self._next_connection, self._final_request = new_connection, self._correlation
         self._old_outgoing, self._outgoing = self._outgoing, deque()
 
@@ -492,7 +493,7 @@ def open_connection(
     try:
         deadline = Deadline(timeout_s)
         # Only the newer version returns features; every broker supports version 0.
-        versions = _request_versions(opened, deadline, broker, client_id, VERSIONS[API_VERSIONS][1])
+        versions = _request_versions(opened, deadline, broker, client_id, VERSIONS[ApiKey.API_VERSIONS][1])
         versions = versions or _request_versions(opened, deadline, broker, client_id, 0)
         assert versions, "version 0 is always known"
         is_identified = expected and cluster_check.check_broker(
@@ -518,12 +519,12 @@ def _request_cluster_id(
     opened: socket.socket, deadline: Deadline, broker: str, client_id: str, versions: BrokerVersions
 ) -> str | None:
     """None if the broker does not report it. Raises Failure."""
-    version = api_versions.common_version(METADATA, *versions.versions.get(METADATA, (0, -1)))
+    version = api_versions.common_version(ApiKey.METADATA, *versions.versions.get(ApiKey.METADATA, (0, -1)))
     if version is None:
         return None
     request = MetadataRequest([], allow_auto_topic_creation=False)
     try:
-        response: MetadataResponse = sockets.request(opened, deadline, METADATA, version, client_id, request)
+        response: MetadataResponse = sockets.request(opened, deadline, ApiKey.METADATA, version, client_id, request)
     except TimeoutError as error:
         raise Unreachable(f"The broker at {broker} did not answer Metadata in time") from error
     except OSError as error:
@@ -546,8 +547,8 @@ def _request_versions(
 
 def versions_request(client_id: str, version: int) -> bytes:
     """The first request on a connection, ApiVersions, as a frame."""
-    message = protocol.encode_request(API_VERSIONS, version, ApiVersionsRequest("kcli", __version__))
-    return frames.request_frame(RequestHeader(API_VERSIONS, version, 0, client_id), message)
+    message = protocol.encode_request(ApiKey.API_VERSIONS, version, ApiVersionsRequest("kcli", __version__))
+    return frames.request_frame(RequestHeader(ApiKey.API_VERSIONS, version, 0, client_id), message)
 
 
 def read_versions(frame: bytes, version: int, broker: str) -> BrokerVersions | None:
@@ -558,11 +559,11 @@ def read_versions(frame: bytes, version: int, broker: str) -> BrokerVersions | N
     if error:
         raise Refused(error)
     try:
-        response: ApiVersionsResponse = protocol.decode_response(API_VERSIONS, version, frame, 4)
+        response: ApiVersionsResponse = protocol.decode_response(ApiKey.API_VERSIONS, version, frame, 4)
     except Rejected as error_:
         raise Malformed(f"The broker at {broker} sent an invalid response to ApiVersions: {error_.message}") from error_
     return BrokerVersions(
         {row.api_key: (row.min_version, row.max_version) for row in response.api_keys},
         {row.name: row.max_version_level for row in response.finalized_features},
-        response.throttle_time_ms if version >= THROTTLED_FROM[API_VERSIONS] else 0,
+        response.throttle_time_ms if version >= THROTTLED_FROM[ApiKey.API_VERSIONS] else 0,
     )

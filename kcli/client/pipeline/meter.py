@@ -9,10 +9,11 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from kcli.client.pipeline.api_versions import CONSUMER_GROUP_HEARTBEAT, HEARTBEAT, PRODUCE, api_name
+from kcli.client.pipeline.api_versions import api_name
+from kcli_protocol.api_keys import ApiKey
 
 CLIENT = ""
-HEARTBEATS = (HEARTBEAT, CONSUMER_GROUP_HEARTBEAT)
+HEARTBEATS = (ApiKey.HEARTBEAT, ApiKey.CONSUMER_GROUP_HEARTBEAT)
 TIMED_EVENTS = ("poll", "heartbeat", "rebalance")  # events whose time is reported at the end
 
 
@@ -47,7 +48,7 @@ class Meter:
 
     def request_sent(self, node: str, api: int, size: int) -> None:
         """A request of this size was sent."""
-        if api == PRODUCE:
+        if api == ApiKey.PRODUCE:
             self.add(CLIENT, "produce")
         elif api in HEARTBEATS:
             self._last["heartbeat"] = self.now_ms()
@@ -61,7 +62,7 @@ class Meter:
     def response_received(self, node: str, size: int, api: int, sent_ms: float) -> None:
         """The response to a request arrived."""
         latency_ms = self.now_ms() - sent_ms
-        self.add(CLIENT, api_name(HEARTBEAT if api in HEARTBEATS else api), latency_ms)
+        self.add(CLIENT, api_name(ApiKey.HEARTBEAT if api in HEARTBEATS else api), latency_ms)
         for scope in (CLIENT, node):
             self.add(scope, "response", size)
             self.add(scope, "latency", latency_ms)

@@ -21,7 +21,6 @@ from typing import Self
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.connection.cluster_pin import ClusterPin
-from kcli.client.pipeline.api_versions import METADATA
 from kcli.client.pipeline.broker_connection import BrokerConnection, ConnectionLost, open_connection
 from kcli.client.pipeline.client_settings import NetworkSettings
 from kcli.client.pipeline.idle_connections import IdleConnections
@@ -30,6 +29,7 @@ from kcli.client.pipeline.throttling import ThrottleTime
 from kcli.client.pipeline.topology import Topology
 from kcli.client.transport import cluster_check, parallel, request_kinds, sockets
 from kcli.errors import NO_BROKER, Failure, HungUp, Unreachable, wrong_advertised_address
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
@@ -329,7 +329,7 @@ class Network:
             self._identify_seed()
 
         request = MetadataRequest(topics, allow_auto_topic_creation=self._create_topics)
-        connection.request(METADATA, request, now_ms + self.settings.request_timeout_ms, on_response)
+        connection.request(ApiKey.METADATA, request, now_ms + self.settings.request_timeout_ms, on_response)
 
     def _rebootstrap(self, message: str | None) -> None:
         """The metadata is wrong: close all connections, and start again from the bootstrap servers (KIP-1102)."""

@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import PRODUCE
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.topology import Topic
 from kcli.client.producer import produce_request
 from kcli.client.producer.partition_queue import PartitionQueue, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE, SENT, ProduceResult
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.produce import ProduceResponse
 
 OnResult = Callable[[PartitionQueue, Sequence[QueuedBatch], ProduceResult], None]  # of each of these batches
@@ -71,9 +71,9 @@ class PartitionSender:
         if options.acks:
             self._in_flight += batches
             deadline_ms = now_ms + options.timeout_ms
-            self.connection.request_encoded(PRODUCE, self.version, requests, deadline_ms, self._on_responses)
+            self.connection.request_encoded(ApiKey.PRODUCE, self.version, requests, deadline_ms, self._on_responses)
         else:
-            self.connection.request_encoded(PRODUCE, self.version, requests, 0, None)
+            self.connection.request_encoded(ApiKey.PRODUCE, self.version, requests, 0, None)
             self.on_result(self.queue, batches, SENT)
 
     def _on_responses(self, bodies: Sequence[memoryview | None]) -> None:
@@ -101,7 +101,7 @@ def _read_results(
     connection: BrokerConnection, version: int, body: memoryview, topics: Iterable[Topic]
 ) -> dict[TopicPartition, ProduceResult]:
     """The broker's result for each batch of a request."""
-    response: ProduceResponse = connection.decode_response(PRODUCE, version, body)
+    response: ProduceResponse = connection.decode_response(ApiKey.PRODUCE, version, body)
     if connection.meter:
         connection.meter.add(CLIENT, "produce throttle", response.throttle_time_ms)
     return produce_request.read_results(response, {topic.id: topic.name for topic in topics})
@@ -125,7 +125,7 @@ def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]]
         pass_on(_read_results(connection, version, body, batches) if body is not None else {}, NO_RESPONSE)
 
     connection.request_encoded(
-        PRODUCE, version, [body], now_ms + options.timeout_ms, on_response if options.acks else None
+        ApiKey.PRODUCE, version, [body], now_ms + options.timeout_ms, on_response if options.acks else None
     )
     if not options.acks:
         pass_on({}, SENT)

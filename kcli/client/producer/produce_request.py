@@ -9,9 +9,10 @@ from typing import NamedTuple
 from uuid import UUID
 
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import PRODUCE, TOPIC_IDS
+from kcli.client.pipeline.api_versions import TOPIC_IDS
 from kcli.client.pipeline.topology import Topic
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.codec import scatterer
 from kcli_protocol.errors import ErrorCode
@@ -52,7 +53,9 @@ def encode_request(
         )
         for topic, batches in batches_by_topic.items()
     ]
-    return scatterer(api.request_struct(PRODUCE, version))(ProduceRequest(transactional_id, acks, timeout_ms, topics))
+    return scatterer(api.request_struct(ApiKey.PRODUCE, version))(
+        ProduceRequest(transactional_id, acks, timeout_ms, topics)
+    )
 
 
 class SingleBatchRequest:
@@ -71,7 +74,7 @@ class SingleBatchRequest:
         partition: int,
         transactional_id: str | None = None,
     ) -> None:
-        self._compact = api.header_versions(PRODUCE, version)[0] > 1
+        self._compact = api.header_versions(ApiKey.PRODUCE, version)[0] > 1
         empty_request = b"".join(
             encode_request(version, acks, timeout_ms, {topic: [(partition, ())]}, transactional_id)
         )

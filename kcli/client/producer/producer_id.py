@@ -3,11 +3,12 @@
 Source: KIP-98 (InitProducerId without a transactional id).
 """
 
-from kcli.client.pipeline.api_versions import INIT_PRODUCER_ID, TOPIC_IDS
+from kcli.client.pipeline.api_versions import TOPIC_IDS
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.partition_queue import PartitionQueue
 from kcli.errors import Refused
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 
@@ -72,7 +73,7 @@ class ProducerIdSource:
                 raise Refused(response.error_code)
 
         request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=NO_TIMEOUT)
-        link.request(INIT_PRODUCER_ID, request, now + self._settings.request_timeout_ms, on_response)
+        link.request(ApiKey.INIT_PRODUCER_ID, request, now + self._settings.request_timeout_ms, on_response)
 
     def prepare(self, outbox: PartitionQueue) -> bool:
         """Give a queue a producer id if it needs one; returns whether it may send."""

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
-from kcli.client.pipeline.api_versions import PRODUCE, TOPIC_IDS
+from kcli.client.pipeline.api_versions import TOPIC_IDS
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import Batch
@@ -31,6 +31,7 @@ from kcli.client.producer.partition_sender import PartitionSender, ProduceOption
 from kcli.client.producer.produce_request import EXPIRED, ProduceResult
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.errors import error_message
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import ZERO_UUID
 
 MOST_AT_ONCE = 16  # batches that are created between two polls while the maximum is in flight
@@ -280,7 +281,9 @@ class Sender:
         if connection is None:
             return None
         topic = network.topology.topics[queue.topic].topic
-        version = min(connection.version(PRODUCE), producer_ids.produce_version, TOPIC_IDS - (topic.id == ZERO_UUID))
+        version = min(
+            connection.version(ApiKey.PRODUCE), producer_ids.produce_version, TOPIC_IDS - (topic.id == ZERO_UUID)
+        )
         options = ProduceOptions(
             settings.acks,
             settings.request_timeout_ms,

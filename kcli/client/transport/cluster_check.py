@@ -14,7 +14,7 @@ from kcli.client.connection import Address
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline
 from kcli.errors import Refused, Setup, Unreachable
-from kcli_protocol.api import API_VERSIONS
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.primitives import Malformed
 
@@ -53,14 +53,14 @@ def check_broker(
 
     Raises WrongBroker, Unreachable, Refused.
     """
-    if versions.get(API_VERSIONS, (0, 0))[1] < CHECKED_SINCE:
+    if versions.get(ApiKey.API_VERSIONS, (0, 0))[1] < CHECKED_SINCE:
         return False
     from kcli_protocol.messages.api_versions import ApiVersionsRequest  # most commands need only a bootstrap server
 
     request = ApiVersionsRequest("kcli", __version__, expected.cluster_id, expected.node)
     broker = "{}:{}".format(*expected.address)
     try:
-        response = sockets.request(connected, deadline, API_VERSIONS, CHECKED_SINCE, client_id, request)
+        response = sockets.request(connected, deadline, ApiKey.API_VERSIONS, CHECKED_SINCE, client_id, request)
     except (OSError, Malformed) as error:
         raise Unreachable(f"The broker at {broker} did not answer ApiVersions") from error
     if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:

@@ -18,6 +18,7 @@ from kcli.client.transport import request_trace
 from kcli.client.transport.deadlines import Deadline, receive, send
 from kcli.errors import Failure, HungUp, LoginUnavailable, NotAuthenticated, Setup, Unreachable
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.primitives import MAX_STRING_BYTES, Malformed
 
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 ADDRESS_TIMEOUT_S = 0.5  # of each address, if a name has several: longer than any round trip on earth
 MAX_SASL_ANSWER_BYTES = 512 * 1024
-SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 BUFFERS = {"send.buffer.bytes": socket.SO_SNDBUF, "receive.buffer.bytes": socket.SO_RCVBUF}
 # kcli's own setting for clients on the host of a broker: ADVERTISED_HOST:PORT=HOST:PORT,...
 ROUTES = "kcli.routes"
@@ -243,9 +243,13 @@ def _authenticate(
     broker = f"{address[0]}:{address[1]}"
     name, lifetime_ms = client_id(settings), 0
     try:
-        _, versions = frames.decode_first_api_versions(_exchange(connected, deadline, api.API_VERSIONS, 0, name, b""))
+        _, versions = frames.decode_first_api_versions(
+            _exchange(connected, deadline, ApiKey.API_VERSIONS, 0, name, b"")
+        )
         handshake_request = SaslHandshakeRequest(mechanism)
-        handshake: SaslHandshakeResponse = request(connected, deadline, SASL_HANDSHAKE, 1, name, handshake_request)
+        handshake: SaslHandshakeResponse = request(
+            connected, deadline, ApiKey.SASL_HANDSHAKE, 1, name, handshake_request
+        )
         if handshake.error_code:
             mechanisms = ", ".join(handshake.mechanisms) or "none"
             raise NotAuthenticated(
@@ -255,13 +259,15 @@ def _authenticate(
                 f"enabled mechanisms are [{', '.join(handshake.mechanisms)}]",
             )
         # From version 1 on (Kafka 2.2), brokers return when the session ends.
-        version = min(1, versions.get(SASL_AUTHENTICATE, (0, 0))[1])
+        version = min(1, versions.get(ApiKey.SASL_AUTHENTICATE, (0, 0))[1])
         start_s = time.monotonic()
         auth_bytes = next(conversation)  # this may request a token or a ticket
         deadline.postpone(time.monotonic() - start_s)
         while True:
             message = SaslAuthenticateRequest(auth_bytes)
-            response: SaslAuthenticateResponse = request(connected, deadline, SASL_AUTHENTICATE, version, name, message)
+            response: SaslAuthenticateResponse = request(
+                connected, deadline, ApiKey.SASL_AUTHENTICATE, version, name, message
+            )
             if response.error_code:
                 reason = response.error_message or "no reason given"
                 raise NotAuthenticated(

@@ -6,7 +6,6 @@ from typing import NamedTuple
 from kcli.changes.resources import if_allowed
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting
-from kcli.client.model.offsets import LATEST
 from kcli.command_line.options import now_ms
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.resources import Configs, Values
@@ -14,6 +13,7 @@ from kcli.errors import Refused
 from kcli.topics import usage
 from kcli.topics.plan import internal_topics, retention
 from kcli.topics.plan.retention import BROKER_CONFIGS, RETENTION, Retention
+from kcli_protocol.special_timestamps import LATEST
 
 
 class Losses(NamedTuple):

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.offset_lookup import OffsetLookup
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import EARLIEST, LATEST, RESETS
+from kcli.client.pipeline.api_versions import RESETS
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.network import FOREVER_MS
 from kcli.client.producer.partitioner import partition_for_key
@@ -21,6 +21,7 @@ from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.offset_range import Bounds
 from kcli.records.ranges.options import SINCE_WORDS, parse_time
 from kcli.records.ranges.source import describe_open_transactions
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 END_WITH_OPEN_TRANSACTIONS = -100  # a key among the lookups; the others are timestamps, as in Kafka's protocol
 KEY_PARTITION_WAIT_MS = 1_000.0  # for the offsets of a key's partition, before the others are read without it

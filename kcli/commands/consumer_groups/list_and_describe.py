@@ -2,7 +2,6 @@
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY, Group
-from kcli.client.model.offsets import LATEST
 from kcli.command_line import options, unknown
 from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
@@ -13,6 +12,7 @@ from kcli.groups.render import consumer_groups as render
 from kcli.groups.render import overview as overview_text
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import LATEST
 
 UNKNOWN = "Unknown"
 

@@ -9,7 +9,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY
-from kcli.client.model.offsets import EARLIEST
 from kcli.command_line import confirmation, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.printing import print_safely
@@ -23,6 +22,7 @@ from kcli.groups.render import resets as render
 from kcli.groups.reset_scenario import Offsets, ResetScenario
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST
 
 
 def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:

@@ -8,7 +8,6 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.consumer.truncation import LogTruncated
 from kcli.client.model import ConfigResource, CreatedTopic, NewTopic, Setting, Topic, TopicPartition
-from kcli.client.pipeline.api_versions import EARLIEST
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import plan, render
@@ -20,6 +19,7 @@ from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.text import spelling
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
+from kcli_protocol.special_timestamps import EARLIEST
 
 CREATION_MS, RETRY_MS = 30_000.0, 100.0  # until every broker knows a new topic
 PROBED_PARTITIONS, PROBED_OFFSETS = 3, 10_000  # how far to look for an earlier copy

@@ -14,7 +14,6 @@ import click
 from kcli.brokers.offered import require_replicas
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.client.model.replicas import BatchDifference, BatchSummary, ReplicaBatches, ReplicaData
 from kcli.client.pipeline import decoding
 from kcli.command_line import options
@@ -24,6 +23,7 @@ from kcli.commands.replica_verification import plan, render
 from kcli.errors import Failure, Refused, Usage
 from kcli.report import Report
 from kcli.text.java import partition_order
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 EXAMPLES = """
     kcli replica-verification --broker-list localhost:9092 --once

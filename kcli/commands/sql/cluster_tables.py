@@ -5,10 +5,10 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.errors import Refused
 from kcli.groups import lag
 from kcli.groups.lag import Failed
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Rows = Iterator[tuple[object, ...]]
 

@@ -15,7 +15,6 @@ from kcli.changes.execution import carry_out, raise_first_error
 from kcli.client.admin import Admin
 from kcli.client.model import Topic
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
-from kcli.client.model.offsets import LATEST
 from kcli.command_line import argparse4j, options, unknown
 from kcli.command_line.options import Given
 from kcli.command_line.printing import print_safely
@@ -32,6 +31,7 @@ from kcli.text.java import partition_order, set_order
 from kcli.text.spelling import did_you_mean
 from kcli.topics.changes import delete_topics, existing_topics
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import LATEST
 
 EXAMPLES = """
     kcli streams-application-reset --application-id counts --input-topics words --dry-run

@@ -4,11 +4,12 @@ from collections.abc import Collection
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import EARLIEST, LATEST, LogPosition
+from kcli.client.model.offsets import LogPosition
 from kcli.command_line import options
 from kcli.commands.streams_application_reset import plan
 from kcli.errors import Failure, Refused, few_of
 from kcli.groups.plan import offset_files, resets
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Offsets = dict[TopicPartition, int]
 

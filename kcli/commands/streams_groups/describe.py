@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.client.model.streams import StreamsGroup, StreamsProgress
 from kcli.command_line import unknown
 from kcli.command_line.printing import print_safely
@@ -12,6 +11,7 @@ from kcli.commands.streams_groups import plan, render, topologies
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
 def describe(admin: Admin, request: GroupsRequest, *, topology: bool) -> Report:

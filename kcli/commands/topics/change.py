@@ -9,7 +9,6 @@ from kcli.changes.execution import carry_out
 from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
 from kcli.client.model import CreatedTopic, NewTopic, Topic
-from kcli.client.model.offsets import LATEST
 from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.kafka_scripts import is_script_call
@@ -19,6 +18,7 @@ from kcli.topics import usage
 from kcli.topics.changes import TopicCreation, TopicDeletion, TopicGrowth
 from kcli.topics.plan import internal_topics
 from kcli.topics.render import topics as render
+from kcli_protocol.special_timestamps import LATEST
 
 
 class ChosenTopics(NamedTuple):

@@ -8,7 +8,6 @@ from kcli.changes.journal import UNDO, ChangeEntry
 from kcli.changes.undo import warn_of_unchecked_topics
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, NewTopic
-from kcli.client.model.offsets import LATEST
 from kcli.command_line import options
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.printing import print_safely
@@ -17,6 +16,7 @@ from kcli.report import Report
 from kcli.text.units import count_of
 from kcli.topics.changes import JOURNAL, UNKNOWN_ID, RecordedTopic, TopicCreation, TopicDeletion
 from kcli.topics.record_counts import count_records_before
+from kcli_protocol.special_timestamps import LATEST
 
 ALTER = "alter"
 QUESTION = "Undo the change?"

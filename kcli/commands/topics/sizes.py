@@ -6,11 +6,12 @@ from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
-from kcli.client.model.offsets import EARLIEST, LATEST, MAX_TIMESTAMP, LogPosition
+from kcli.client.model.offsets import LogPosition
 from kcli.command_line import unknown
 from kcli.commands.topics.size_cells import PartitionSize
 from kcli.errors import Refused, Unreachable
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
 
 def query_sizes(

@@ -8,13 +8,14 @@ from kcli.client.model import Partition, TopicDescription, TopicPartition
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, Fact, Finding, Name, Snapshot
 from kcli.doctor.plan.naming import alter_topic, names, partition_names, topic_regex
 from kcli.topics.plan import selection as plan
+from kcli_protocol.api_keys import ApiKey
 
 SAFE_FACTOR = 3
 LOG_DIRS: tuple[tuple[str, ...], ...] = (("log-dirs",),)
 TOPICS_PER_COMMAND = 20
 # Since Kafka 3.7 brokers accept writes if all replicas of a partition are in sync, even if min.insync.replicas is
 # larger. These brokers support version 10 of Produce. Source: KAFKA-15583, KIP-951.
-PRODUCE, PRODUCE_OF_3_7 = 0, 10
+PRODUCE_OF_3_7 = 10
 REPLICATION_OF_INTERNAL_TOPICS = {  # the setting with the replication factor that each will be created with
     "__consumer_offsets": "offsets.topic.replication.factor",
     "__transaction_state": "transaction.state.log.replication.factor",
@@ -141,7 +142,9 @@ def out_of_sync(snapshot: Snapshot) -> dict[int, list[TopicPartition]]:
 
 def replication(snapshot: Snapshot) -> Iterator[Finding]:
     """Topics by their replication factor and min.insync.replicas. A single broker can only have one replica."""
-    has_old_brokers = any(PRODUCE in apis and apis[PRODUCE][1] < PRODUCE_OF_3_7 for apis in snapshot.versions.values())
+    has_old_brokers = any(
+        ApiKey.PRODUCE in apis and apis[ApiKey.PRODUCE][1] < PRODUCE_OF_3_7 for apis in snapshot.versions.values()
+    )
     topics_by_safety: dict[tuple[int, int], list[str]] = defaultdict(list)
     for topic in snapshot.topics or ():
         if topic.topic.partitions and not topic.topic.internal:

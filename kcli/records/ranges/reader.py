@@ -5,7 +5,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from kcli.client.consumer.fetcher import Fetcher, OffsetOutOfRange
 from kcli.client.consumer.truncation import NO_EPOCH, LogPosition
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import EARLIEST
 from kcli.client.pipeline.client_settings import FetchSettings
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.client.pipeline.network import FOREVER_MS, Network
@@ -14,6 +13,7 @@ from kcli.errors import Failure, Unreachable, few_of
 from kcli.records.ranges.leaderless import LeaderlessPartitions
 from kcli.records.ranges.offset_range import OffsetRange, ReadProgress
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST
 
 # A request for the offset after a log's last record waits at the broker, and delays later ones on its connection.
 SHORT_WAIT_MS = 2

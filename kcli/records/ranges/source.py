@@ -12,7 +12,6 @@ from kcli.client.consumer.offset_lookup import RETRIABLE, partition_failure
 from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import topic_suggestions
-from kcli.client.pipeline.api_versions import EARLIEST, LATEST
 from kcli.client.pipeline.client_settings import FetchSettings
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import TopicView
@@ -24,6 +23,7 @@ from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
 from kcli.records.ranges.offset_range import EVERYTHING, Bounds, Estimate, OffsetRange, ReadProgress, extrapolate
 from kcli.records.ranges.reader import RangeReader, without_waiting
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 SAMPLES, SAMPLE_BYTES = 3, 1 << 16  # an estimate reads this much at so many places of a range
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when its offsets are needed

@@ -5,7 +5,6 @@ from typing import NamedTuple
 
 from kcli.client.consumer.truncation import NO_EPOCH, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import LATEST
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import Batch
@@ -14,6 +13,7 @@ from kcli.errors import Setup
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
 from kcli_protocol.records.batch import MAX_SEQUENCE
+from kcli_protocol.special_timestamps import LATEST
 
 
 class WriteStart(NamedTuple):

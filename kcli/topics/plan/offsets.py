@@ -9,19 +9,19 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import (
+from kcli.client.model.offsets import RecordDeletion
+from kcli.errors import Failure, few_of
+from kcli.text import parse_timestamps as timestamps
+from kcli.text.typed_timestamp import TypedTimestamp
+from kcli.topics.plan.selection import topic_matcher
+from kcli_protocol.special_timestamps import (
     EARLIEST,
     EARLIEST_LOCAL,
     EARLIEST_PENDING_UPLOAD,
     LATEST,
     LATEST_TIERED,
     MAX_TIMESTAMP,
-    RecordDeletion,
 )
-from kcli.errors import Failure, few_of
-from kcli.text import parse_timestamps as timestamps
-from kcli.text.typed_timestamp import TypedTimestamp
-from kcli.topics.plan.selection import topic_matcher
 
 PLACES = {
     "latest": LATEST,

@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from itertools import chain
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages.allocate_producer_ids import AllocateProducerIdsRequest, AllocateProducerIdsResponse
@@ -45,8 +46,6 @@ logger = logging.getLogger(__name__)
 FIRST_CONTACT_MS = 500  # for so long a new controller assumes that a broker is alive
 FENCING_CHECK_MS = 250
 CONNECT_TIMEOUT_MS = 1_000
-ALTER_PARTITION, CREATE_TOPICS, REGISTER_BROKER, HEARTBEAT = 56, 19, 62, 63
-ALLOCATE_PRODUCER_IDS, REGISTER_CONTROLLER, ASSIGN_REPLICAS_TO_DIRS = 67, 70, 73
 
 
 @dataclass(slots=True)
@@ -187,13 +186,13 @@ class BrokerHeartbeatManager:
     def local_handlers(self) -> Mapping[int, Callable[[Any], Awaitable[Any]]]:
         """The handlers for requests of this node, if it is the active controller itself."""
         return {
-            CREATE_TOPICS: self.create_topics,
-            ALTER_PARTITION: self.alter_partition,
-            REGISTER_BROKER: self.register,
-            HEARTBEAT: self.heartbeat,
-            ALLOCATE_PRODUCER_IDS: self.allocate_producer_ids,
-            REGISTER_CONTROLLER: self.register_controller,
-            ASSIGN_REPLICAS_TO_DIRS: self.assign_directories,
+            ApiKey.CREATE_TOPICS: self.create_topics,
+            ApiKey.ALTER_PARTITION: self.alter_partition,
+            ApiKey.BROKER_REGISTRATION: self.register,
+            ApiKey.BROKER_HEARTBEAT: self.heartbeat,
+            ApiKey.ALLOCATE_PRODUCER_IDS: self.allocate_producer_ids,
+            ApiKey.CONTROLLER_REGISTRATION: self.register_controller,
+            ApiKey.ASSIGN_REPLICAS_TO_DIRS: self.assign_directories,
         }
 
     async def register(

@@ -12,7 +12,6 @@ from kcli_server.metadata.controller.controller_result import ChargeQuota, Contr
 from kcli_server.metadata.image import Image
 from kcli_server.ports import Rng
 
-CREATE_TOPICS = 19
 TOPICS_A_PIECE = 50
 
 

@@ -16,6 +16,7 @@ from functools import partial
 from itertools import islice
 from math import inf
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NodeId, TopicId
 from kcli_protocol.messages.get_replica_log_info import (
@@ -36,7 +37,6 @@ from kcli_server.ports import Clock, Network
 
 logger = logging.getLogger(__name__)
 
-GET_REPLICA_LOG_INFO = 10966
 CHECK_MS = 100
 REQUEST_TIMEOUT_MS = 2_000
 PARTITIONS_A_REQUEST = 1_000
@@ -198,7 +198,7 @@ class UncleanRecovery:
             topics.setdefault(topic_id, []).append(index)
         request = GetReplicaLogInfoRequest([TopicPartitions(*topic) for topic in topics.items()])
         try:
-            response = await self._peer(broker).request(GET_REPLICA_LOG_INFO, request, REQUEST_TIMEOUT_MS)
+            response = await self._peer(broker).request(ApiKey.GET_REPLICA_LOG_INFO, request, REQUEST_TIMEOUT_MS)
         except Rejected as e:
             if e.code == ErrorCode.UNSUPPORTED_VERSION:
                 return None

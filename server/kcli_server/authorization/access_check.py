@@ -7,6 +7,7 @@ Source: KIP-11; the lines are those of Kafka's authorizer, so that tools which r
 import logging
 
 from kcli_protocol.acls import CLUSTER_NAME, Operation, Resource
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.values import value_class
 from kcli_server.metadata.authorizer import AuthorizationResult, StandardAuthorizer
@@ -21,11 +22,18 @@ ERROR_CODES = {
 }
 
 
-CREATE_TOPICS = 19
-ALTER_CONFIGS = (33, 44)  # and IncrementalAlterConfigs
-# Produce, CreatePartitions, DescribeClientQuotas, DescribeUserScramCredentials, ConsumerGroupHeartbeat,
-# ShareGroupHeartbeat, ShareFetch, ShareAcknowledge, StreamsGroupHeartbeat
-WITHOUT_MESSAGE = (0, 37, 48, 50, 68, 76, 78, 79, 88)
+ALTER_CONFIGS = (ApiKey.ALTER_CONFIGS, ApiKey.INCREMENTAL_ALTER_CONFIGS)
+WITHOUT_MESSAGE = (
+    ApiKey.PRODUCE,
+    ApiKey.CREATE_PARTITIONS,
+    ApiKey.DESCRIBE_CLIENT_QUOTAS,
+    ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
+    ApiKey.CONSUMER_GROUP_HEARTBEAT,
+    ApiKey.SHARE_GROUP_HEARTBEAT,
+    ApiKey.SHARE_FETCH,
+    ApiKey.SHARE_ACKNOWLEDGE,
+    ApiKey.STREAMS_GROUP_HEARTBEAT,
+)
 
 
 def refusal_message(code: ErrorCode, api_key: int) -> str | None:
@@ -33,7 +41,7 @@ def refusal_message(code: ErrorCode, api_key: int) -> str | None:
     if api_key in WITHOUT_MESSAGE or (api_key in ALTER_CONFIGS and code is ErrorCode.CLUSTER_AUTHORIZATION_FAILED):
         return None
     resource = code.name.removesuffix("_AUTHORIZATION_FAILED").capitalize().replace("_", " ")
-    return "Authorization failed." if api_key == CREATE_TOPICS else f"{resource} authorization failed."
+    return "Authorization failed." if api_key == ApiKey.CREATE_TOPICS else f"{resource} authorization failed."
 
 
 @value_class

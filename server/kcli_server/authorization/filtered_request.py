@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.error_response import refused_rows
 from kcli_protocol.errors import ErrorCode
 from kcli_server.authorization.access_check import AccessCheck, refusal_message
@@ -26,7 +27,8 @@ class FilteredRequest(NamedTuple):
 # None: neither the request nor its response is changed. Raises Rejected: the whole request is refused.
 AuthorizationRule = Callable[[AccessCheck, Any], FilteredRequest | None]
 RowCheck = Callable[[Any], ErrorCode | None]  # None: the row of the request is allowed
-REFUSED_FIRST = (8, 28)  # OffsetCommit, TxnOffsetCommit; in all other responses the refused rows are the last
+# In the responses of all other APIs, the rejected rows are the last.
+REFUSED_FIRST = (ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT)
 
 
 def remove_refused_rows(access: AccessCheck, request: Any, field: str, check: RowCheck) -> FilteredRequest | None:

@@ -4,8 +4,9 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from kcli_protocol.acls import Operation, Resource
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import Rejected
-from kcli_server.authorization.access_check import CREATE_TOPICS, AccessCheck
+from kcli_server.authorization.access_check import AccessCheck
 from kcli_server.authorization.filtered_request import AuthorizationRule, FilteredRequest
 from kcli_server.metadata.authorizer import StandardAuthorizer
 from kcli_server.metadata.image import Image
@@ -56,7 +57,7 @@ class RequestAuthorizer:
 
     def topics_not_creatable(self, principal: str, host: str, topics: Iterable[str]) -> list[str]:
         """The topics that a client may not create."""
-        access = self._access_check(principal, host, CREATE_TOPICS, 0, "CreateTopics")
+        access = self._access_check(principal, host, ApiKey.CREATE_TOPICS, 0, "CreateTopics")
         if access.allows_on_cluster(Operation.CREATE):
             return []
         return [name for name in topics if not access.authorize(Operation.CREATE, Resource.TOPIC, name)]

@@ -4,6 +4,7 @@ from dataclasses import replace
 from typing import Any
 
 from kcli_protocol.acls import CLUSTER_NAME, Operation, Resource
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.error_response import refused_rows
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -23,8 +24,12 @@ TOPIC_REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 NAME_FIELDS = ("name", "topic", "topic_name")  # the field with the topic's name in rows of different requests
 FIRST_EMPTY_LIST_VERSION = 1  # of Metadata: an empty list requests no topics; before, it requested all
 ATTRIBUTES_POSITION, TRANSACTIONAL_BIT = 22, 0x10  # the low byte of the attributes in a record batch
-# Produce, Fetch, AddPartitionsToTxn: Apache Kafka's audit log counts their partitions.
-PARTITION_FIELDS = {0: "partition_data", 1: "partitions", 24: "partitions"}
+# Apache Kafka's audit log counts the partitions of these requests.
+PARTITION_FIELDS = {
+    ApiKey.PRODUCE: "partition_data",
+    ApiKey.FETCH: "partitions",
+    ApiKey.ADD_PARTITIONS_TO_TXN: "partitions",
+}
 FINAL_EPOCH = -1  # of a fetch: without a session
 
 

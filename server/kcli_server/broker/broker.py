@@ -7,9 +7,10 @@ from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, BrokerEpoch
 from kcli_protocol.messages.allocate_producer_ids import AllocateProducerIdsRequest
-from kcli_server.active_controller.broker_heartbeat_manager import ALLOCATE_PRODUCER_IDS, BrokerHeartbeatManager
+from kcli_server.active_controller.broker_heartbeat_manager import BrokerHeartbeatManager
 from kcli_server.active_controller.controller import ActiveController
 from kcli_server.background.jobs import ProcessQueue
 from kcli_server.background.loop_turns import LoopTurns
@@ -264,7 +265,7 @@ class Broker:
 
     async def _allocate_producer_ids(self) -> tuple[int, int]:
         request = AllocateProducerIdsRequest(self.node_id, self.broker_epoch)
-        block = await self.controller_channel.request(ALLOCATE_PRODUCER_IDS, request)
+        block = await self.controller_channel.request(ApiKey.ALLOCATE_PRODUCER_IDS, request)
         return block.producer_id_start, block.producer_id_len
 
     def close(self) -> None:

@@ -11,11 +11,11 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import LOST_DIR, BrokerEpoch, NodeId, TopicId, uuid_text
 from kcli_protocol.messages.alter_partition import AlterPartitionRequest, AlterPartitionResponse
 from kcli_protocol.messages.assign_replicas_to_dirs import AssignReplicasToDirsRequest, AssignReplicasToDirsResponse
-from kcli_server.active_controller.broker_heartbeat_manager import ALTER_PARTITION, ASSIGN_REPLICAS_TO_DIRS
 from kcli_server.broker.broker_topic_stats import BrokerTopicStats
 from kcli_server.broker.directories.assignments_manager import AssignmentsManager
 from kcli_server.broker.directories.replica_directories import ReplicaDirectories
@@ -360,11 +360,11 @@ class ReplicaManager:
         return NodeClient(self._environment.network, host, port, f"broker-{self._node_id}-fetcher-0", LIMITS)
 
     async def _alter_partition(self, request: AlterPartitionRequest) -> AlterPartitionResponse:
-        response: AlterPartitionResponse = await self._channel.request(ALTER_PARTITION, request)
+        response: AlterPartitionResponse = await self._channel.request(ApiKey.ALTER_PARTITION, request)
         return response
 
     async def _assign_directories(self, request: AssignReplicasToDirsRequest) -> AssignReplicasToDirsResponse:
-        response: AssignReplicasToDirsResponse = await self._channel.request(ASSIGN_REPLICAS_TO_DIRS, request)
+        response: AssignReplicasToDirsResponse = await self._channel.request(ApiKey.ASSIGN_REPLICAS_TO_DIRS, request)
         return response
 
 

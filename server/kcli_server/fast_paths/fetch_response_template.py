@@ -8,12 +8,12 @@ from struct import Struct
 from uuid import UUID
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Piece
 from kcli_protocol.frames import response_frame
 from kcli_protocol.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData
 from kcli_protocol.primitives import read_uvarint, uvarint
 
-FETCH = 1
 _IDS = 9  # size, correlation id, and the header's tags, of which there are none
 _MARK = -0x1234567890ABCDEF  # three in a row are in no topic's id
 _MARKS = Struct(">qqq").pack(_MARK, _MARK, _MARK)
@@ -87,4 +87,6 @@ class FetchResponseReader:
 
 
 def _frame(version: int, response: FetchResponse) -> bytes:
-    return response_frame(0, api.header_versions(FETCH, version)[1], api.encode_response(FETCH, version, response))
+    return response_frame(
+        0, api.header_versions(ApiKey.FETCH, version)[1], api.encode_response(ApiKey.FETCH, version, response)
+    )

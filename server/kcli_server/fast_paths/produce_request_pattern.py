@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from struct import Struct
 from typing import Generic, TypeVar
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.produce import ProduceRequest
 from kcli_protocol.primitives import Malformed, read_uvarint, uvarint
 
-PRODUCE = 0
 BEGIN = 8  # after API key, version and correlation id
 FIRST_FLEXIBLE = 9
 NO_TAGS = bytes(3)  # of the partition, of the topic, of the request
@@ -99,7 +99,7 @@ class ProduceRequestPatterns(Generic[T]):
             return None
         if end != self._head.size - SIZE_BYTES - _LONGEST_LENGTH:
             self._head = _head_up_to(end)
-        head, api = frame[BEGIN:end].tobytes(), _api(PRODUCE, version)
+        head, api = frame[BEGIN:end].tobytes(), _api(ApiKey.PRODUCE, version)
         known = self._known.get(head)
         if known is not None and known.api == api:
             return known

@@ -7,12 +7,12 @@ from struct import Struct
 from uuid import UUID
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import response_frame
 from kcli_protocol.messages.produce import PartitionProduceResponse, ProduceResponse, TopicProduceResponse
 from kcli_server.fast_paths.produce_request_pattern import Run
 
-PRODUCE = 0
 NO_APPEND_TIME = -1
 _IDS = 8  # size and correlation id
 _MARK = -0x1234567890ABCDEF  # three in a row are in no topic's name or id
@@ -48,5 +48,7 @@ class ProduceResponseTemplate:
         return self._frame(correlation_id, PartitionProduceResponse(self._index, int(code), -1, -1, -1))
 
     def _frame(self, correlation_id: int, row: PartitionProduceResponse) -> bytes:
-        body = api.encode_response(PRODUCE, self._version, ProduceResponse([TopicProduceResponse(*self._topic, [row])]))
-        return response_frame(correlation_id, api.header_versions(PRODUCE, self._version)[1], body)
+        body = api.encode_response(
+            ApiKey.PRODUCE, self._version, ProduceResponse([TopicProduceResponse(*self._topic, [row])])
+        )
+        return response_frame(correlation_id, api.header_versions(ApiKey.PRODUCE, self._version)[1], body)

@@ -5,6 +5,7 @@ Errors, each resource its own: as IncrementalAlterConfigs.
 Source: KIP-133, KIP-226 (brokers).
 """
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.alter_configs import (
     AlterConfigsRequest,
     AlterConfigsResourceResponse,
@@ -15,9 +16,8 @@ from kcli_server.broker.requests.config_changes import AlterApi, alter
 from kcli_server.metadata.controller import configs
 from kcli_server.request_context import RequestContext
 
-KEY = 33
 API = AlterApi(
-    KEY,
+    ApiKey.ALTER_CONFIGS,
     changes_of=lambda image, _, resource: configs.replacement_changes(image, resource),
     decide=configs.replace_configs,
     row=AlterConfigsResourceResponse,

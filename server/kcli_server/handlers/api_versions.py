@@ -16,6 +16,7 @@ KIP-1242 (v5: cluster and node).
 import re
 from functools import cache
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.api_versions import (
     ApiVersion,
@@ -29,11 +30,9 @@ from kcli_server.model.features import KRAFT_VERSION, SUPPORTED
 from kcli_server.model.software_names import COMMANDS, NODES
 from kcli_server.request_context import RequestContext
 
-GET_REPLICA_LOG_INFO = 10966  # served to our nodes only, because Apache Kafka does not have it
 # Nodes of version 0.2 send GetReplicaLogInfo with this key. Without the key in the response, they do not send it.
 FORMER_GET_REPLICA_LOG_INFO = 93
-READ_TELEMETRY = 10714
-CLIENT_METRICS_APIS = frozenset({71, 72})
+CLIENT_METRICS_APIS = frozenset({ApiKey.GET_TELEMETRY_SUBSCRIPTIONS, ApiKey.PUSH_TELEMETRY})
 FIRST_NAMED_VERSION, FIRST_ZERO_LEVEL_VERSION = 3, 4
 ANY_NODE = -1
 SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
@@ -68,9 +67,10 @@ def handle(broker: Broker, ctx: RequestContext, request: ApiVersionsRequest) -> 
 
 
 def _unlisted_keys(software: str, *, has_subscriptions: bool) -> frozenset[int]:
-    keys = {FORMER_GET_REPLICA_LOG_INFO if software == NODES else GET_REPLICA_LOG_INFO}
+    # GetReplicaLogInfo is served to our nodes only, because Apache Kafka does not have it.
+    keys = {FORMER_GET_REPLICA_LOG_INFO if software == NODES else ApiKey.GET_REPLICA_LOG_INFO}
     if software != COMMANDS:
-        keys.add(READ_TELEMETRY)
+        keys.add(ApiKey.READ_TELEMETRY)
     if not has_subscriptions:
         keys |= CLIENT_METRICS_APIS
     return frozenset(keys)

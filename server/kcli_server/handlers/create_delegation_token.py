@@ -5,6 +5,7 @@ INVALID_PRINCIPAL_TYPE, UNSUPPORTED_VERSION, NOT_CONTROLLER.
 Source: KIP-48, KIP-373 (v3: owners).
 """
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import uuid_text
 from kcli_protocol.messages.create_delegation_token import CreateDelegationTokenRequest, CreateDelegationTokenResponse
 from kcli_server.broker.broker import Broker
@@ -12,15 +13,15 @@ from kcli_server.broker.requests import delegation_tokens as tokens
 from kcli_server.metadata.controller import delegation_tokens
 from kcli_server.request_context import RequestContext
 
-KEY = 38
-
 
 async def handle(
     broker: Broker, ctx: RequestContext, request: CreateDelegationTokenRequest
 ) -> CreateDelegationTokenResponse:
     tokens.check(ctx)
     if not ctx.controller:
-        response: CreateDelegationTokenResponse = await broker.controller_channel.forward(ctx, KEY, request)
+        response: CreateDelegationTokenResponse = await broker.controller_channel.forward(
+            ctx, ApiKey.CREATE_DELEGATION_TOKEN, request
+        )
         return response
     owner = f"{request.owner_principal_type}:{request.owner_principal_name}" if request.owner_principal_name else ""
     now_ms = broker.clock.timestamp_ms()

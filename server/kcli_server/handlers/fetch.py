@@ -25,6 +25,7 @@ from collections.abc import Awaitable, Iterable
 from dataclasses import dataclass
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import NO_LEADER, NodeId, TopicId
 from kcli_protocol.messages.fetch import (
     FetchableTopicResponse,
@@ -49,7 +50,6 @@ from kcli_server.quotas.quota_meters import ClientQuotaMeter
 from kcli_server.replication.fetch_sessions import FINAL_EPOCH, FetchPlan, SessionPartition
 from kcli_server.request_context import RequestContext
 
-FETCH = 1
 Topics = frozenset[str | UUID]  # by name or id, as the request has them
 NONE: Topics = frozenset()
 FIRST_RACK_VERSION, FIRST_ID_VERSION, FIRST_STATE_VERSION, FIRST_HINTS_VERSION = 11, 13, 15, 16
@@ -103,7 +103,7 @@ def _refused(broker: Broker, ctx: RequestContext, plan: FetchPlan, by_id: bool) 
             topics[row.topic_id] = names.get(TopicId(row.topic_id))
         else:
             topics[row.topic] = row.topic
-    client = ctx.principal, ctx.client_host, FETCH, ctx.api_version, "fetch"
+    client = ctx.principal, ctx.client_host, ApiKey.FETCH, ctx.api_version, "fetch"
     refused = frozenset(
         topic for topic, name in topics.items() if name is not None and not authorizer.can_read_topic(*client, name)
     )

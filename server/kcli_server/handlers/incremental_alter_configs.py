@@ -6,6 +6,7 @@ NOT_CONTROLLER, UNKNOWN_TOPIC_OR_PARTITION.
 Source: KIP-339, KIP-226 (brokers), KIP-412 (loggers).
 """
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.incremental_alter_configs import (
     AlterConfigsResourceResponse,
     IncrementalAlterConfigsRequest,
@@ -16,9 +17,8 @@ from kcli_server.broker.requests.config_changes import AlterApi, alter
 from kcli_server.metadata.controller import configs
 from kcli_server.request_context import RequestContext
 
-KEY = 44
 API = AlterApi(
-    KEY,
+    ApiKey.INCREMENTAL_ALTER_CONFIGS,
     changes_of=configs.incremental_changes,
     decide=configs.alter_configs_incrementally,
     row=AlterConfigsResourceResponse,

@@ -26,6 +26,14 @@ from kcli_protocol.messages.list_offsets import (
     ListOffsetsResponse,
     ListOffsetsTopicResponse,
 )
+from kcli_protocol.special_timestamps import (
+    EARLIEST,
+    EARLIEST_LOCAL,
+    EARLIEST_PENDING_UPLOAD,
+    LATEST,
+    LATEST_TIERED,
+    MAX_TIMESTAMP,
+)
 from kcli_server.background.loop_turns import ROWS_PER_TURN
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions import timestamp_lookup as lookups
@@ -33,7 +41,6 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.log.partition_log import FoundOffset
 from kcli_server.request_context import RequestContext
 
-LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = -1, -2, -3, -4, -5, -6
 FIRST_VERSION = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
 CONSUMER, DEBUGGING_CONSUMER = -1, -2  # replica ids of consumers
 READ_UNCOMMITTED, READ_COMMITTED = 0, 1

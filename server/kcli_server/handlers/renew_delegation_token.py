@@ -5,6 +5,7 @@ DELEGATION_TOKEN_EXPIRED, DELEGATION_TOKEN_OWNER_MISMATCH, NOT_CONTROLLER.
 Source: KIP-48.
 """
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.renew_delegation_token import RenewDelegationTokenRequest, RenewDelegationTokenResponse
 from kcli_server.broker.broker import Broker
@@ -12,15 +13,15 @@ from kcli_server.broker.requests import delegation_tokens as tokens
 from kcli_server.metadata.controller import delegation_tokens
 from kcli_server.request_context import RequestContext
 
-KEY = 39
-
 
 async def handle(
     broker: Broker, ctx: RequestContext, request: RenewDelegationTokenRequest
 ) -> RenewDelegationTokenResponse:
     tokens.check(ctx)
     if not ctx.controller:
-        response: RenewDelegationTokenResponse = await broker.controller_channel.forward(ctx, KEY, request)
+        response: RenewDelegationTokenResponse = await broker.controller_channel.forward(
+            ctx, ApiKey.RENEW_DELEGATION_TOKEN, request
+        )
         return response
     terms, now_ms = tokens.terms(broker), broker.clock.timestamp_ms()
     ends_ms = await broker.controller.decide(

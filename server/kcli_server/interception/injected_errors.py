@@ -9,13 +9,13 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.error_response import CODES, has_error_rows, refusal, refused_rows, response_of
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.schema import Struct
 from kcli_server.interception.selector import Selector
 from kcli_server.interception.subjects import PARTITION, TOPIC, Subject, TopicNames, keep_rows, subjects
 
-FETCH, METADATA, DESCRIBE_USER_SCRAM_CREDENTIALS = 1, 3, 50
 FIRST_FETCH_WITH_IDS = 13
 PARTITION_ERRORS = frozenset({
     ErrorCode.CORRUPT_MESSAGE, ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.INCONSISTENT_TOPIC_ID,
@@ -69,7 +69,9 @@ def error_response(api_key: int, version: int, request: Any, code: ErrorCode) ->
     if response is None:
         return response_of(api_key)
     # Here Kafka repeats the error in the rows, unless it is one that concerns only the top, like that of a session.
-    if api_key in (METADATA, DESCRIBE_USER_SCRAM_CREDENTIALS) or (api_key == FETCH and version < FIRST_FETCH_WITH_IDS):
+    if api_key in (ApiKey.METADATA, ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS) or (
+        api_key == ApiKey.FETCH and version < FIRST_FETCH_WITH_IDS
+    ):
         setattr(response, *refused_rows(api_key, version, request, code, code.words))
     return response
 

@@ -4,13 +4,35 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Self
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.by_hand import ALL
 from kcli_server.interception.subjects import KINDS, Subject
 from kcli_server.model import software_names
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 # The APIs that only nodes use, on the listeners of controllers or of brokers.
-NODE_APIS = frozenset({52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 83, 84, 85, 86, 87, 10966})
+NODE_APIS = frozenset(
+    {
+        ApiKey.VOTE,
+        ApiKey.BEGIN_QUORUM_EPOCH,
+        ApiKey.END_QUORUM_EPOCH,
+        ApiKey.ALTER_PARTITION,
+        ApiKey.ENVELOPE,
+        ApiKey.FETCH_SNAPSHOT,
+        ApiKey.BROKER_REGISTRATION,
+        ApiKey.BROKER_HEARTBEAT,
+        ApiKey.ALLOCATE_PRODUCER_IDS,
+        ApiKey.CONTROLLER_REGISTRATION,
+        ApiKey.ASSIGN_REPLICAS_TO_DIRS,
+        ApiKey.UPDATE_RAFT_VOTER,
+        ApiKey.INITIALIZE_SHARE_GROUP_STATE,
+        ApiKey.READ_SHARE_GROUP_STATE,
+        ApiKey.WRITE_SHARE_GROUP_STATE,
+        ApiKey.DELETE_SHARE_GROUP_STATE,
+        ApiKey.READ_SHARE_GROUP_STATE_SUMMARY,
+        ApiKey.GET_REPLICA_LOG_INFO,
+    }
+)
 # The key of each API that clients use, by Kafka's name of it.
 CLIENT_APIS: Mapping[str, int] = {name: key for key, (_, name, *_) in ALL.items() if key not in NODE_APIS}
 LOG_IN_APIS = CLIENT_APIS["SaslHandshake"], CLIENT_APIS["SaslAuthenticate"]

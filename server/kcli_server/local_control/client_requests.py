@@ -4,9 +4,10 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import Rejected
 from kcli_protocol.frames import RequestHeader, decode_request_header
-from kcli_server.authentication import API_VERSIONS, LogIn
+from kcli_server.authentication import LogIn
 from kcli_server.dispatch import ClientSession
 from kcli_server.interception.selector import is_exempt
 
@@ -29,8 +30,8 @@ def read_client_request(service: ClientSession | LogIn, frame: memoryview) -> Cl
     except Rejected:
         return None
     name = service.client.software_name
-    if header.api_key == API_VERSIONS:
+    if header.api_key == ApiKey.API_VERSIONS:
         # The service reports a request that cannot be decoded.
         with suppress(Rejected):
-            name = wire.decode_request(API_VERSIONS, header.version, frame, body_at).client_software_name or name
+            name = wire.decode_request(ApiKey.API_VERSIONS, header.version, frame, body_at).client_software_name or name
     return ClientRequest(header, body_at, is_exempt(header.api_key, header.client_id, name))

@@ -1,9 +1,10 @@
 """Lets a connection have only the API versions of an earlier release of Apache Kafka (`interception/releases`)."""
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
 from kcli_server import apis
-from kcli_server.authentication import API_VERSIONS, LogIn
+from kcli_server.authentication import LogIn
 from kcli_server.broker.broker import Broker
 from kcli_server.dispatch import ClientSession
 from kcli_server.interception import releases
@@ -31,19 +32,19 @@ class EarlierRelease:
             return self._service(frame)
         header = request.header
         if header.version > self._newest.get(header.api_key, -1):
-            if header.api_key != API_VERSIONS:
+            if header.api_key != ApiKey.API_VERSIONS:
                 raise Disconnect(f"Kafka {self._release} has no version {header.version} of api key {header.api_key}")
             return self._unsupported_version(header.correlation_id)
         answer = self._service(frame)
         route = apis.route(apis.BROKER, header.api_key, header.version)
-        if header.api_key != API_VERSIONS or route is None or not isinstance(answer, list):
+        if header.api_key != ApiKey.API_VERSIONS or route is None or not isinstance(answer, list):
             return answer
         exchange = Exchange(self._broker, self._service.client, route, header, bytes(frame), request.body_at)
         response = exchange.decode_response(answer, with_records=False)
         return route.encode(header.correlation_id, releases.as_release(response, self._release))
 
     def _unsupported_version(self, correlation_id: int) -> Bytes:
-        newest, oldest_route = self._newest[API_VERSIONS], apis.route(apis.BROKER, API_VERSIONS, 0)
+        newest, oldest_route = self._newest[ApiKey.API_VERSIONS], apis.route(apis.BROKER, ApiKey.API_VERSIONS, 0)
         assert oldest_route is not None
-        keys = [ApiVersion(API_VERSIONS, 0, newest)] if newest >= FIRST_VERSION_WITH_FALLBACK else []
+        keys = [ApiVersion(ApiKey.API_VERSIONS, 0, newest)] if newest >= FIRST_VERSION_WITH_FALLBACK else []
         return oldest_route.encode(correlation_id, ApiVersionsResponse(ErrorCode.UNSUPPORTED_VERSION, keys))

@@ -7,11 +7,12 @@ from functools import cached_property
 from typing import Any
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.codec import Malformed
 from kcli_protocol.frames import SIZE_BYTES, RequestHeader, decode_response_header
 from kcli_protocol.messages.by_hand import ALL
-from kcli_server.apis import API_VERSIONS, Route
+from kcli_server.apis import Route
 from kcli_server.broker.broker import Broker
 from kcli_server.interception.selector import Selector
 from kcli_server.interception.subjects import Subject, subjects
@@ -83,10 +84,10 @@ class Exchange:
         try:
             return wire.decode_response(self.api_key, self.version, data, body_at)
         except Malformed:
-            if self.api_key != API_VERSIONS:
+            if self.api_key != ApiKey.API_VERSIONS:
                 raise
             # An earlier release rejects a newer version of this request in version 0.
-            return wire.decode_response(API_VERSIONS, 0, data, body_at)
+            return wire.decode_response(ApiKey.API_VERSIONS, 0, data, body_at)
 
     def encode_response(self, response: Any, throttle_ms: int) -> Bytes:
         if throttle_ms > getattr(response, "throttle_time_ms", throttle_ms):

@@ -12,21 +12,15 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.error_response import response_of
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.fetch import FetchResponse
 from kcli_protocol.messages.share_fetch import ShareFetchRequest, ShareFetchResponse
-from kcli_server.apis import FETCH, PRODUCE, SHARE_FETCH
 from kcli_server.broker.requests.share_acknowledgements import acknowledgements_of
 from kcli_server.interception.altered_responses import alter
-from kcli_server.interception.injected_errors import (
-    FIRST_FETCH_WITH_IDS,
-    METADATA,
-    inject_error,
-    is_not_selected,
-    merge,
-)
+from kcli_server.interception.injected_errors import FIRST_FETCH_WITH_IDS, inject_error, is_not_selected, merge
 from kcli_server.interception.rules import Effect
 from kcli_server.interception.selector import Selector
 from kcli_server.interception.subjects import Subject, keep_rows, without_rows
@@ -36,9 +30,8 @@ from kcli_server.local_control.exchange import Exchange
 from kcli_server.local_control.fault_work import Change, FaultWork
 from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, Service
 
-SHARE_ACKNOWLEDGE = 79
 # These are served even if no row is left: Metadata lists the brokers, and a share session counts its requests.
-SERVED_WITHOUT_ROWS = (METADATA, SHARE_ACKNOWLEDGE)
+SERVED_WITHOUT_ROWS = (ApiKey.METADATA, ApiKey.SHARE_ACKNOWLEDGE)
 # A rule that always fires would fill the log. One that is random has no other record of what it did.
 MAX_LOGGED, MAX_LOGGED_RANDOM = 100, 100_000
 NOT_COUNTED = "Fault %d cannot be counted, and does not fire: %s"
@@ -101,7 +94,9 @@ class FaultyCall:
         elif effect.is_failure:
             self._intact, self._is_served = None, effect.lose_response
         # A producer that expects no response learns of an error by the end of its connection.
-        if effect.is_failure and (effect.error is None or (exchange.api_key == PRODUCE and not exchange.request.acks)):
+        if effect.is_failure and (
+            effect.error is None or (exchange.api_key == ApiKey.PRODUCE and not exchange.request.acks)
+        ):
             self._close_reason = f"fault {rule.id} has fired for {exchange.name}: {effect}"
 
     def _fire(self, active: ActiveRule) -> Effect | None:
@@ -142,11 +137,11 @@ class FaultyCall:
         """
         exchange = self._exchange
         answer: Answer = None
-        if exchange.api_key == PRODUCE:
+        if exchange.api_key == ApiKey.PRODUCE:
             self._note_refused_batches()
-        if self._is_served and self._throttle_ms and exchange.api_key == FETCH:
+        if self._is_served and self._throttle_ms and exchange.api_key == ApiKey.FETCH:
             answer = self._empty_fetch()
-        elif self._is_served and self._throttle_ms and exchange.api_key == SHARE_FETCH:
+        elif self._is_served and self._throttle_ms and exchange.api_key == ApiKey.SHARE_FETCH:
             answer = service(exchange.frame_with(replace(self._remaining_share_fetch(exchange.request), max_records=0)))
         elif self._is_served and not self._row_errors:
             answer = service(frame)
@@ -194,9 +189,9 @@ class FaultyCall:
         """The request for the service if some rows fail; None if there is nothing for it to do."""
         exchange = self._exchange
         # A session must keep its failed partitions, so these two keep their rows. An error is reported without a wait.
-        if exchange.api_key == FETCH:
+        if exchange.api_key == ApiKey.FETCH:
             return replace(exchange.request, max_wait_ms=0)
-        if exchange.api_key == SHARE_FETCH:
+        if exchange.api_key == ApiKey.SHARE_FETCH:
             return self._remaining_share_fetch(exchange.request)
         if self._carried_out is None and exchange.api_key in SERVED_WITHOUT_ROWS:
             return without_rows(exchange.request_struct, exchange.request)
@@ -254,7 +249,7 @@ class FaultyCall:
             except Rejected as error:
                 raise Disconnect(f"its answer cannot be read: {error}") from error
         for errors in self._row_errors:
-            if exchange.api_key == SHARE_FETCH:
+            if exchange.api_key == ApiKey.SHARE_FETCH:
                 _fail_acknowledgements(exchange.request, errors)
             response = merge(exchange.response_struct, response, errors)
         for active in self._altering_rules:

@@ -11,6 +11,7 @@ from collections.abc import Awaitable
 from functools import partial
 from typing import Protocol
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
 from kcli_server import apis
 from kcli_server.authentication import LogIn
@@ -81,7 +82,7 @@ class Interceptor:
         selectors = [active.rule.selector for active in self.rules]
         selectors += [recording.selector for recording in self.recordings if not recording.errors_only]
         self.stops_fast_paths = any(
-            selector.selects_api(apis.PRODUCE) or selector.selects_api(apis.FETCH) for selector in selectors
+            selector.selects_api(ApiKey.PRODUCE) or selector.selects_api(ApiKey.FETCH) for selector in selectors
         )
 
     def close(self) -> None:

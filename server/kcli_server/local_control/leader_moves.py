@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
@@ -20,8 +21,6 @@ from kcli_server.active_controller.requested_elections import run_elections
 from kcli_server.broker.broker import Broker
 from kcli_server.local_control.deadline import Deadline
 from kcli_server.metadata.image import Partition
-
-ELECT_LEADERS, ALTER_PARTITION_REASSIGNMENTS = 43, 45
 
 
 async def move(broker: Broker, topic: str, index: int, to: int, timeout_s: float) -> None:
@@ -43,11 +42,11 @@ async def move(broker: Broker, topic: str, index: int, to: int, timeout_s: float
         reordered = [to, *(replica for replica in replicas if replica != to)][: len(replicas)]
         topics = [ReassignableTopic(topic, [ReassignablePartition(index, reordered)])]
         reassignment = AlterPartitionReassignmentsRequest(topics=topics)
-        response = await _send(broker, ALTER_PARTITION_REASSIGNMENTS, reassign_partitions, reassignment)
+        response = await _send(broker, ApiKey.ALTER_PARTITION_REASSIGNMENTS, reassign_partitions, reassignment)
         _raise_error(response.responses[0].partitions[0])
     await deadline.wait_until(is_preferred, out_of_sync)
     election = ElectLeadersRequest(topic_partitions=[TopicPartitions(topic, [index])])
-    response = await _send(broker, ELECT_LEADERS, run_elections, election)
+    response = await _send(broker, ApiKey.ELECT_LEADERS, run_elections, election)
     _raise_error(response.replica_election_results[0].partition_result[0])
     await deadline.wait_until(lambda: partition().leader == to, f"broker {to} does not lead {name}")
     await broker.replica_manager.wait_until_applied()

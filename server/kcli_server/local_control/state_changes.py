@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, cast
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from kcli_protocol.messages.init_producer_id import InitProducerIdRequest
@@ -20,7 +21,6 @@ from kcli_server.local_control.exchange import Exchange
 from kcli_server.local_control.fault_work import Change
 from kcli_server.txn.init_producer_id import ProducerInit
 
-INIT_PRODUCER_ID = 22
 TIMEOUT_S = 10
 RETRIABLE = (ErrorCode.CONCURRENT_TRANSACTIONS, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.NOT_COORDINATOR)
 
@@ -117,6 +117,8 @@ async def _init_producer_id(broker: Broker, transactional_id: str) -> None:
         await broker.txn_coordinator.init_producer_id(ProducerInit(transactional_id, timeout_ms))
         return
     request = InitProducerIdRequest(transactional_id, timeout_ms)
-    response: Any = await broker.broker_connections.request(coordinator, INIT_PRODUCER_ID, request, TIMEOUT_S * 1000)
+    response: Any = await broker.broker_connections.request(
+        coordinator, ApiKey.INIT_PRODUCER_ID, request, TIMEOUT_S * 1000
+    )
     if response.error_code:
         raise Rejected(ErrorCode(response.error_code))

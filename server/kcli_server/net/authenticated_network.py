@@ -7,6 +7,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar, cast
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
@@ -17,7 +18,6 @@ from kcli_server.net.node_client import NodeConnection, Unreachable
 from kcli_server.ports import Listening, Network, Tls
 from kcli_server.security.listener_access import NodeLogin
 
-SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 HANDSHAKE_VERSION, AUTHENTICATE_VERSION = 1, 1  # supported since Kafka 2.2
 USED_LIFETIME = 0.85  # of a log-in; then the connection is closed, and the next request opens another one
 
@@ -53,7 +53,9 @@ class AuthenticatedNetwork:
         return protocol
 
     async def _log_in(self, connection: NodeConnection, mechanism: str, host: str) -> None:
-        handshake = await connection.send_request(SASL_HANDSHAKE, HANDSHAKE_VERSION, SaslHandshakeRequest(mechanism))
+        handshake = await connection.send_request(
+            ApiKey.SASL_HANDSHAKE, HANDSHAKE_VERSION, SaslHandshakeRequest(mechanism)
+        )
         assert isinstance(handshake, SaslHandshakeResponse)
         if handshake.error_code != ErrorCode.NONE:
             raise SecurityError(f"it supports {', '.join(handshake.mechanisms) or 'no mechanism'}, but not {mechanism}")
@@ -64,7 +66,7 @@ class AuthenticatedNetwork:
             if message is None:
                 return
             answer = await connection.send_request(
-                SASL_AUTHENTICATE, AUTHENTICATE_VERSION, SaslAuthenticateRequest(message)
+                ApiKey.SASL_AUTHENTICATE, AUTHENTICATE_VERSION, SaslAuthenticateRequest(message)
             )
             assert isinstance(answer, SaslAuthenticateResponse)
             if answer.error_code != ErrorCode.NONE:

@@ -21,6 +21,7 @@ from struct import Struct
 from typing import Any, Protocol, cast
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import RequestHeader, decode_response_header, request_frame
@@ -32,7 +33,6 @@ from kcli_server.shared_futures import result_of
 
 SIZE = Struct(">i")
 ID_BYTES = 4  # of the correlation id, with which every response begins
-API_VERSIONS = 18
 INTRODUCTION_VERSION = 3  # of ApiVersions: every Kafka since 2.4 knows it
 SOFTWARE = (software_names.NODES, "1")
 
@@ -218,7 +218,9 @@ class NodeClient:
 
     async def _introduce(self, connection: "NodeConnection") -> None:
         try:
-            response = await connection.send_request(API_VERSIONS, INTRODUCTION_VERSION, ApiVersionsRequest(*SOFTWARE))
+            response = await connection.send_request(
+                ApiKey.API_VERSIONS, INTRODUCTION_VERSION, ApiVersionsRequest(*SOFTWARE)
+            )
         except BaseException:
             connection.close("its versions are not known")
             raise

@@ -13,6 +13,7 @@ import logging
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, NodeId, TopicId, uuid_text
@@ -20,8 +21,9 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicC
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from kcli_protocol.records import batch, body, build
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.coordinators.coordinator_log_reader import ATTEMPT_MS, EARLIEST, FETCH, LATEST, LeaderReader
+from kcli_server.broker.coordinators.coordinator_log_reader import ATTEMPT_MS, LeaderReader
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.topics.auto_topic_creation import CREATED
 from kcli_server.metadata.image import Topic
@@ -33,7 +35,6 @@ from kcli_server.schema_registry.given_ids import GivenIds
 logger = logging.getLogger(__name__)
 
 TOPIC = "_schemas"
-PRODUCE = 0
 FIRST_PRODUCER_ID = 1 << 62  # no cluster gives so many ids to clients
 FETCH_BYTES = 128 * 1024  # replayed in one turn of the event loop
 # How long the leader waits for its replicas, or for new records.
@@ -114,7 +115,7 @@ class SchemasTopic:
         position = FetchPartition(0, fetch_offset=self._end_offset, partition_max_bytes=1)
         topics = [FetchTopic(TOPIC, topic.topic_id, [position])]
         request = FetchRequest(max_wait_ms=LEADER_WAIT_MS, min_bytes=1, max_bytes=1, topics=topics)
-        await self._waits.request(_leader(topic), FETCH, request, ATTEMPT_MS)
+        await self._waits.request(_leader(topic), ApiKey.FETCH, request, ATTEMPT_MS)
 
     async def catch_up(self, *, create: bool = False) -> None:
         """Replay all that was committed before this call. Without the topic, the state is empty.
@@ -215,7 +216,7 @@ class SchemasTopic:
         self._awaited = _Append(producer_id, entries, [])
         rows = [TopicProduceData(TOPIC, topic.topic_id, [PartitionProduceData(0, data)])]
         request = ProduceRequest(acks=-1, timeout_ms=LEADER_WAIT_MS, topic_data=rows)
-        response = await self._writes.request(_leader(topic), PRODUCE, request, ATTEMPT_MS)
+        response = await self._writes.request(_leader(topic), ApiKey.PRODUCE, request, ATTEMPT_MS)
         row = response.responses[0].partition_responses[0]
         if row.error_code:  # OUT_OF_ORDER_SEQUENCE_NUMBER: the batch that came first has another number of records
             raise Rejected(ErrorCode(row.error_code), row.error_message)

@@ -16,11 +16,11 @@ from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, T
 
 from kcli.client.model import ConfigResource, NewTopic
 from kcli.client.model.groups import CommittedOffset
-from kcli.client.model.offsets import EARLIEST
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure
 from kcli.testing import Cluster
+from kcli_protocol.special_timestamps import EARLIEST
 from tests.support.schemas import validate
 from tests.support.waiting import until
 

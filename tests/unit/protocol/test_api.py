@@ -14,6 +14,7 @@ from kafka.protocol.api_message import ApiMessage
 from kio.static.constants import EntityType
 
 from kcli_protocol import api, codec
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.decoder_generator import decoder_source
 from kcli_protocol.encoder_generator import encoder_source
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -108,7 +109,7 @@ def test_kafka_python_reads_and_writes_the_same_bytes(key: int, direction: Direc
         if version > theirs.max_version:
             break
         for message in random_messages(key, direction, message_class(APIS[key][0], version, direction)):
-            if key == api.API_VERSIONS and direction is EntityType.response:
+            if key == ApiKey.API_VERSIONS and direction is EntityType.response:
                 message.error_code = 0  # kafka-python takes any failed answer for version 0
             ours = bytes(encode(key, version, direction, message))
             read = theirs.decode(ours, version=version)
@@ -130,8 +131,8 @@ def test_generated_messages_are_current() -> None:
 
 def test_codecs_of_common_messages_are_compiled_ahead() -> None:
     """`make` writes them anew when their sources have changed."""
-    encoder = "\n".join(encoder_source(api.request_struct(3, 13)).lines)
-    decoder = "\n".join(decoder_source(api.response_struct(3, 13)).lines)
+    encoder = "\n".join(encoder_source(api.request_struct(ApiKey.METADATA, 13)).lines)
+    decoder = "\n".join(decoder_source(api.response_struct(ApiKey.METADATA, 13)).lines)
     assert codec.precompiled_name("encode", encoder) in codec.PRECOMPILED
     assert codec.precompiled_name("decode", decoder) in codec.PRECOMPILED
 
@@ -155,28 +156,38 @@ def test_repeated_rows_are_decoded_correctly(
 ) -> None:
     """Decoders know earlier rows again by their bytes, of which one may begin like another."""
     metadata = MetadataResponse(topics=tuple(MetadataResponseTopic(partitions=tuple(rows)) for rows in partitions))
-    assert api.decode_response(3, 13, api.encode_response(3, 13, metadata)) == metadata
+    assert api.decode_response(ApiKey.METADATA, 13, api.encode_response(ApiKey.METADATA, 13, metadata)) == metadata
     described = DescribeConfigsResponse(results=tuple(DescribeConfigsResult(configs=tuple(rows)) for rows in configs))
-    assert api.decode_response(32, 4, api.encode_response(32, 4, described)) == described
+    assert (
+        api.decode_response(ApiKey.DESCRIBE_CONFIGS, 4, api.encode_response(ApiKey.DESCRIBE_CONFIGS, 4, described))
+        == described
+    )
 
 
 def test_all_fields_of_a_message_have_defaults() -> None:
     topic = CreatableTopic(name="orders", num_partitions=3, replication_factor=1)
     request = CreateTopicsRequest(topics=[topic], timeout_ms=100)
-    assert api.encode_request(19, 7, request).hex() == "02076f7264657273000000030001010100000000640000"
+    assert (
+        api.encode_request(ApiKey.CREATE_TOPICS, 7, request).hex() == "02076f7264657273000000030001010100000000640000"
+    )
 
 
 def test_null_is_empty_where_the_version_has_no_null() -> None:
     answer = JoinGroupResponse(protocol_name=None)
-    assert api.decode_response(11, 6, api.encode_response(11, 6, answer)).protocol_name == ""
-    assert api.decode_response(11, 7, api.encode_response(11, 7, answer)).protocol_name is None
+    assert (
+        api.decode_response(ApiKey.JOIN_GROUP, 6, api.encode_response(ApiKey.JOIN_GROUP, 6, answer)).protocol_name == ""
+    )
+    assert (
+        api.decode_response(ApiKey.JOIN_GROUP, 7, api.encode_response(ApiKey.JOIN_GROUP, 7, answer)).protocol_name
+        is None
+    )
 
 
 def test_records_are_views_of_the_buffer() -> None:
     row = PartitionProduceData(index=0, records=b"x" * 100)
     request = ProduceRequest(acks=1, topic_data=[TopicProduceData(name="orders", partition_data=[row])])
-    buffer = api.encode_request(0, 9, request)
-    records = api.decode_request(0, 9, buffer).topic_data[0].partition_data[0].records
+    buffer = api.encode_request(ApiKey.PRODUCE, 9, request)
+    records = api.decode_request(ApiKey.PRODUCE, 9, buffer).topic_data[0].partition_data[0].records
     buffer[buffer.index(b"xxx")] = ord("y")
     assert isinstance(records, memoryview)
     assert bytes(records) == b"y" + b"x" * 99
@@ -188,9 +199,9 @@ def test_record_data_is_sent_without_a_copy(version: int) -> None:
     parts: list[list[Any] | Any] = [big, [small, small], [big, big], None]
     rows = [PartitionData(partition_index=n, records=part) for n, part in enumerate(parts)]
     response = FetchResponse(responses=[FetchableTopicResponse(topic="orders", partitions=rows)])
-    pieces = api.encode_response_pieces(1, version, response)
+    pieces = api.encode_response_pieces(ApiKey.FETCH, version, response)
     assert sum(piece is big for piece in pieces) == 3
-    assert b"".join(pieces) == api.encode_response(1, version, response)
+    assert b"".join(pieces) == api.encode_response(ApiKey.FETCH, version, response)
     assert small + small in b"".join(pieces)
 
 
@@ -202,8 +213,8 @@ def test_unknown_apis_and_versions_are_unsupported(key: int, version: int) -> No
 
 
 def test_served_versions_exclude_unstable_ones() -> None:
-    assert api.served_versions(22) == (0, 5)
-    assert api.served_versions(1) == (4, 18)
+    assert api.served_versions(ApiKey.INIT_PRODUCER_ID) == (0, 5)
+    assert api.served_versions(ApiKey.FETCH) == (4, 18)
 
 
 @pytest.mark.parametrize("key", sorted(APIS), ids=name_of)
@@ -217,4 +228,4 @@ def test_header_versions_equal_those_of_kio(key: int) -> None:
 
 
 def test_header_versions_are_known_for_future_versions_of_api_versions() -> None:
-    assert api.header_versions(18, 99) == (2, 0)
+    assert api.header_versions(ApiKey.API_VERSIONS, 99) == (2, 0)

@@ -5,6 +5,7 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
 from kcli_protocol.long_messages import ROWS, Portions
 from kcli_protocol.messages import metadata, offset_commit
@@ -12,10 +13,9 @@ from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
-METADATA, OFFSET_COMMIT, FIND_COORDINATOR, DESCRIBE_GROUPS = 3, 8, 10, 15
 NAMES = [f"name-{number}" for number in range(2 * ROWS + 1)]
 TOPICS = [offset_commit.OffsetCommitRequestTopic(name) for name in NAMES]
-VERSIONS = range(api.served_versions(METADATA)[0], api.served_versions(METADATA)[1] + 1)
+VERSIONS = range(api.served_versions(ApiKey.METADATA)[0], api.served_versions(ApiKey.METADATA)[1] + 1)
 
 
 @pytest.mark.parametrize("version", VERSIONS)
@@ -23,10 +23,12 @@ def test_a_response_written_in_pieces_has_the_same_bytes(version: int) -> None:
     partitions = [metadata.MetadataResponsePartition(partition_index=index) for index in range(3)]
     rows = [metadata.MetadataResponseTopic(0, f"t{n}", UUID(int=n + 1 << 64), partitions=partitions) for n in range(9)]
     answer = MetadataResponse(brokers=[metadata.MetadataResponseBroker(1, "host", 9092)], cluster_id="c")
-    pieces = list(api.write_response(METADATA, version, Portions(answer, "topics", 9, iter([rows[:5], rows[5:]]))))
+    pieces = list(
+        api.write_response(ApiKey.METADATA, version, Portions(answer, "topics", 9, iter([rows[:5], rows[5:]])))
+    )
     assert len(pieces) == 5, "one before each portion is made, one with each, and the rest"
     answer.topics = rows
-    assert b"".join(pieces) == api.encode_response(METADATA, version, answer)
+    assert b"".join(pieces) == api.encode_response(ApiKey.METADATA, version, answer)
     assert Portions(answer, "topics", 9, iter([rows[:5], rows[5:]])).whole() == answer
 
 
@@ -45,22 +47,25 @@ def read(api_key: int, version: int, data: bytes) -> tuple[object, int]:
 def test_a_request_read_with_pauses_is_the_same_message(version: int) -> None:
     for count in (0, 1, ROWS, 2 * ROWS + 1):
         request = MetadataRequest([MetadataRequestTopic(name=f"t{n}") for n in range(count)])
-        data = bytes(api.encode_request(METADATA, version, request))
-        assert read(METADATA, version, data) == (api.decode_request(METADATA, version, data), 2 * (count > ROWS))
+        data = bytes(api.encode_request(ApiKey.METADATA, version, request))
+        assert read(ApiKey.METADATA, version, data) == (
+            api.decode_request(ApiKey.METADATA, version, data),
+            2 * (count > ROWS),
+        )
     with pytest.raises(Malformed):
-        read(METADATA, version, data[: len(data) // 2])
-    nobody = bytes(api.encode_request(METADATA, version, MetadataRequest(None)))
-    assert read(METADATA, version, nobody)[0] == api.decode_request(METADATA, version, nobody)
+        read(ApiKey.METADATA, version, data[: len(data) // 2])
+    nobody = bytes(api.encode_request(ApiKey.METADATA, version, MetadataRequest(None)))
+    assert read(ApiKey.METADATA, version, nobody)[0] == api.decode_request(ApiKey.METADATA, version, nobody)
 
 
 @pytest.mark.parametrize(
     ("api_key", "version", "message"),
     [
-        (FIND_COORDINATOR, 4, FindCoordinatorRequest(key_type=1, coordinator_keys=NAMES)),
-        (DESCRIBE_GROUPS, 3, DescribeGroupsRequest(NAMES, include_authorized_operations=True)),
-        (DESCRIBE_GROUPS, 5, DescribeGroupsRequest(NAMES, include_authorized_operations=True)),
-        (OFFSET_COMMIT, 7, offset_commit.OffsetCommitRequest("group", 3, "member", None, topics=TOPICS)),
-        (OFFSET_COMMIT, 8, offset_commit.OffsetCommitRequest("group", 3, "member", "instance", topics=TOPICS)),
+        (ApiKey.FIND_COORDINATOR, 4, FindCoordinatorRequest(key_type=1, coordinator_keys=NAMES)),
+        (ApiKey.DESCRIBE_GROUPS, 3, DescribeGroupsRequest(NAMES, include_authorized_operations=True)),
+        (ApiKey.DESCRIBE_GROUPS, 5, DescribeGroupsRequest(NAMES, include_authorized_operations=True)),
+        (ApiKey.OFFSET_COMMIT, 7, offset_commit.OffsetCommitRequest("group", 3, "member", None, topics=TOPICS)),
+        (ApiKey.OFFSET_COMMIT, 8, offset_commit.OffsetCommitRequest("group", 3, "member", "instance", topics=TOPICS)),
     ],
 )
 def test_lists_of_names_and_lists_behind_other_fields_have_pauses_too(api_key, version, message) -> None:
@@ -73,4 +78,4 @@ def test_lists_of_names_and_lists_behind_other_fields_have_pauses_too(api_key, v
 
 def test_a_request_with_a_short_list_is_read_without_pauses() -> None:
     request = offset_commit.OffsetCommitRequest("group")
-    assert read(OFFSET_COMMIT, 8, bytes(api.encode_request(OFFSET_COMMIT, 8, request))) == (request, 0)
+    assert read(ApiKey.OFFSET_COMMIT, 8, bytes(api.encode_request(ApiKey.OFFSET_COMMIT, 8, request))) == (request, 0)

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
@@ -21,15 +22,7 @@ from kcli_security import jaas, scram
 from kcli_server.security.sasl_mechanisms import Plain
 from tests.sim.client import Broken
 from tests.sim.loop import simulate
-from tests.support.login_node import (
-    ALTER_SCRAM,
-    AUTHENTICATE,
-    DESCRIBE_CLUSTER,
-    DESCRIBE_SCRAM,
-    HANDSHAKE,
-    VERSIONS,
-    World,
-)
+from tests.support.login_node import World
 
 
 def credential(name: str, password: str, mechanism: str, iterations: int = 4096) -> ScramCredentialUpsertion:
@@ -41,10 +34,10 @@ async def test_a_client_is_served_after_a_log_in_by_plain() -> None:
     world = World()
     await world.start()
     connection = await world.connect()
-    assert (await connection.send(VERSIONS, 3, ApiVersionsRequest("sim", "1"))).error_code == ErrorCode.NONE
+    assert (await connection.send(ApiKey.API_VERSIONS, 3, ApiVersionsRequest("sim", "1"))).error_code == ErrorCode.NONE
     answer = await world.log_in("ann", "secret", connection=connection)
     assert (answer.error_code, answer.session_lifetime_ms) == (ErrorCode.NONE, 60_000)
-    assert (await connection.send(DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
+    assert (await connection.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
     await world.node.stop()
 
 
@@ -52,12 +45,14 @@ async def test_a_client_is_served_after_a_log_in_by_plain() -> None:
 async def test_a_password_can_be_set_while_the_node_runs(mechanism: str) -> None:
     world = World()
     await world.start()
-    response = await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)]))
+    response = await world.ask(
+        ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
+    )
     assert [row.error_code for row in response.results] == [ErrorCode.NONE]
     assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
     other = next(each for each in scram.MECHANISMS if each != mechanism)
     assert (await world.log_in("eve", "pw", other)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
-    described = await world.ask(DESCRIBE_SCRAM, DescribeUserScramCredentialsRequest(None))
+    described = await world.ask(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, DescribeUserScramCredentialsRequest(None))
     assert [(row.user, row.credential_infos[0].mechanism) for row in described.results] == [
         ("eve", scram.NUMBERS[mechanism])
     ]
@@ -70,7 +65,10 @@ async def test_unknown_users_get_the_same_error_as_wrong_passwords(mechanism: st
 
     world = World()
     await world.start()
-    await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [credential("ann", "secret", "SCRAM-SHA-256")]))
+    await world.ask(
+        ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
+        AlterUserScramCredentialsRequest([], [credential("ann", "secret", "SCRAM-SHA-256")]),
+    )
     loop, failures = asyncio.get_running_loop(), []
     world.network.delay_range = (0.0, 0.0)
     for user in ("ann", "nobody"):
@@ -88,7 +86,10 @@ async def test_unknown_users_get_the_same_error_as_wrong_passwords(mechanism: st
 
 @pytest.mark.parametrize(
     ("key", "version", "request_"),
-    [(DESCRIBE_CLUSTER, 1, DescribeClusterRequest()), (AUTHENTICATE, 2, SaslAuthenticateRequest(b"\0ann\0secret"))],
+    [
+        (ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest()),
+        (ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(b"\0ann\0secret")),
+    ],
 )
 async def test_requests_before_a_log_in_are_not_answered(key: int, version: int, request_: Any) -> None:
     world = World()
@@ -103,7 +104,7 @@ async def test_a_client_with_another_mechanism_gets_the_enabled_ones() -> None:
     world = World()
     await world.start()
     connection = await world.connect()
-    answer = await connection.send(HANDSHAKE, 1, SaslHandshakeRequest("GSSAPI"))
+    answer = await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("GSSAPI"))
     assert answer.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM
     assert list(answer.mechanisms) == ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
     await asyncio.sleep(1)
@@ -121,14 +122,14 @@ def test_a_huge_frame_before_a_log_in_is_not_read(caplog: pytest.LogCaptureFixtu
         await world.start()
         for stranger in (await world.connect(), await world.connect()):
             with pytest.raises(Broken):
-                await stranger.send(AUTHENTICATE, 2, huge)
+                await stranger.send(ApiKey.SASL_AUTHENTICATE, 2, huge)
         half = await world.connect()
-        await half.send(HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
+        await half.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
         with pytest.raises(Broken):
-            await half.send(AUTHENTICATE, 2, huge)
+            await half.send(ApiKey.SASL_AUTHENTICATE, 2, huge)
         connection = await world.connect()
         await world.log_in("ann", "secret", connection=connection)
-        assert (await connection.send(AUTHENTICATE, 2, huge)).error_code == ErrorCode.ILLEGAL_SASL_STATE
+        assert (await connection.send(ApiKey.SASL_AUTHENTICATE, 2, huge)).error_code == ErrorCode.ILLEGAL_SASL_STATE
         await world.node.stop()
 
     simulate(main())
@@ -140,7 +141,7 @@ async def test_an_incomplete_log_in_times_out() -> None:
     world = World()
     await world.start()
     silent, half = await world.connect(), await world.connect()
-    await half.send(HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
+    await half.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
     await asyncio.sleep(59)
     assert not silent.lost
     await asyncio.sleep(2)
@@ -160,12 +161,12 @@ async def test_an_expiring_log_in_must_be_repeated() -> None:
     assert (await world.log_in("ann", "secret", connection=kept)).error_code == ErrorCode.NONE, "at once, too"
     await asyncio.sleep(50)
     assert (await world.log_in("ann", "secret", connection=kept)).session_lifetime_ms == 60_000
-    too_soon = await kept.send(HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
+    too_soon = await kept.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("PLAIN"))
     assert too_soon.error_code == ErrorCode.ILLEGAL_SASL_STATE
     await asyncio.sleep(20)
-    assert (await kept.send(DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
+    assert (await kept.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())).error_code == ErrorCode.NONE
     with pytest.raises(Broken):
-        await forgotten.send(DESCRIBE_CLUSTER, 1, DescribeClusterRequest())
+        await forgotten.send(ApiKey.DESCRIBE_CLUSTER, 1, DescribeClusterRequest())
     await world.node.stop()
 
 
@@ -210,10 +211,14 @@ async def test_nobody_logs_in_by_scram_with_an_empty_password(mechanism: str, pa
     """The credential is stored, as in Apache Kafka. HMAC pads its key with zeros, so zeros are an empty key, too."""
     world = World()
     await world.start()
-    stored = await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [credential("eve", "", mechanism)]))
+    stored = await world.ask(
+        ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "", mechanism)])
+    )
     assert [row.error_code for row in stored.results] == [ErrorCode.NONE]
     assert (await world.log_in("eve", password, mechanism)).error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
-    await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)]))
+    await world.ask(
+        ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [credential("eve", "pw", mechanism)])
+    )
     assert (await world.log_in("eve", "pw", mechanism)).error_code == ErrorCode.NONE
     await world.node.stop()
 
@@ -228,7 +233,9 @@ async def test_scram_changes_are_refused_one_by_one() -> None:
                ScramCredentialUpsertion("odd", 9, 4096, b"s", b"p"),
                credential("good", "x", "SCRAM-SHA-256")]  # fmt: skip
     deletion = ScramCredentialDeletion("gone", 1)
-    response = await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([deletion], changes))
+    response = await world.ask(
+        ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([deletion], changes)
+    )
     assert {row.user: row.error_code for row in response.results} == {
         "gone": ErrorCode.RESOURCE_NOT_FOUND,
         "few": ErrorCode.UNACCEPTABLE_CREDENTIAL,
@@ -238,7 +245,9 @@ async def test_scram_changes_are_refused_one_by_one() -> None:
         "odd": ErrorCode.UNSUPPORTED_SASL_MECHANISM,
         "good": ErrorCode.NONE,
     }
-    removed = await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([ScramCredentialDeletion("good", 1)]))
+    removed = await world.ask(
+        ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([ScramCredentialDeletion("good", 1)])
+    )
     assert [row.error_code for row in removed.results] == [ErrorCode.NONE]
     assert not world.node.broker.image.scram
     await world.node.stop()

@@ -8,6 +8,7 @@ from typing import Any
 import jwt
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.sasl_authenticate import SaslAuthenticateRequest
 from kcli_protocol.messages.sasl_handshake import SaslHandshakeRequest
@@ -18,7 +19,7 @@ from tests.sim.client import Connection
 from tests.support.authorization_server import authorization_server
 from tests.support.one_node import OneNode
 
-HANDSHAKE, AUTHENTICATE, PORT = 17, 36, 9094
+PORT = 9094
 PROPERTIES = f"""
 listeners=PLAINTEXT://node:9092,CONTROLLER://node:9093,SASL_PLAINTEXT://node:{PORT}
 listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
@@ -29,11 +30,13 @@ connections.max.reauth.ms=600000
 
 async def log_in(world: OneNode, token: str) -> list[Any]:
     connection = await world.network.host("client").dial(Connection, "node", PORT)
-    assert (await connection.send(HANDSHAKE, 1, SaslHandshakeRequest("OAUTHBEARER"))).error_code == ErrorCode.NONE
+    assert (
+        await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest("OAUTHBEARER"))
+    ).error_code == ErrorCode.NONE
     talk, answers = oauthbearer.client(token, {}), []
     said: bytes | None = next(talk)
     while said is not None:
-        answers.append(await connection.send(AUTHENTICATE, 2, SaslAuthenticateRequest(said)))
+        answers.append(await connection.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(said)))
         try:
             said = None if answers[-1].error_code else talk.send(answers[-1].auth_bytes)
         except StopIteration:

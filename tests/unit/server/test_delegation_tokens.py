@@ -4,6 +4,7 @@ import asyncio
 import base64
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_delegation_token import CreatableRenewers, CreateDelegationTokenRequest
 from kcli_protocol.messages.describe_delegation_token import (
@@ -18,7 +19,7 @@ from kcli_security import login
 from tests.sim.client import Connection
 from tests.support.one_node import OneNode
 
-HANDSHAKE, AUTHENTICATE, CREATE, RENEW, EXPIRE, DESCRIBE, PORT = 17, 36, 38, 39, 40, 41, 9094
+PORT = 9094
 HOUR_MS, CHECK_MS = 3_600_000, 300_000
 PROPERTIES = f"""
 listeners=PLAINTEXT://node:9092,CONTROLLER://node:9093,SASL_PLAINTEXT://node:{PORT}
@@ -40,12 +41,12 @@ class World(OneNode):
         """A new connection, and the last response to its log-in."""
         connection = await self.network.host("client").dial(Connection, "node", PORT)
         mechanism = "SCRAM-SHA-256" if token else "PLAIN"
-        await connection.send(HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
+        await connection.send(ApiKey.SASL_HANDSHAKE, 1, SaslHandshakeRequest(mechanism))
         options = {"username": user, "password": password} | ({"tokenauth": "true"} if token else {})
         talk = login.conversation(mechanism, options, {}, "node")
         said = next(talk)
         while True:
-            answer = await connection.send(AUTHENTICATE, 2, SaslAuthenticateRequest(said))
+            answer = await connection.send(ApiKey.SASL_AUTHENTICATE, 2, SaslAuthenticateRequest(said))
             if answer.error_code:
                 return connection, answer
             try:
@@ -58,16 +59,16 @@ async def test_a_token_makes_its_holder_the_owner_until_it_expires() -> None:
     world = World()
     await world.start()
     ann, _ = await world.by("ann", "a")
-    token = await ann.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], -1))
+    token = await ann.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1))
     assert (token.error_code, token.principal_name, token.token_requester_principal_name) == (0, "ann", "ann")
     assert token.max_timestamp_ms - token.issue_timestamp_ms == 5 * HOUR_MS
     password = base64.b64encode(token.hmac).decode()
     holder, answer = await world.by(token.token_id, password, token=True)
     assert answer.error_code == ErrorCode.NONE
     assert 0 < answer.session_lifetime_ms <= 2 * HOUR_MS
-    refused = await holder.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], -1))
+    refused = await holder.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1))
     assert refused.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
-    gone = await ann.send(EXPIRE, 2, ExpireDelegationTokenRequest(token.hmac, -1))
+    gone = await ann.send(ApiKey.EXPIRE_DELEGATION_TOKEN, 2, ExpireDelegationTokenRequest(token.hmac, -1))
     assert gone.error_code == ErrorCode.NONE
     _, answer = await world.by(token.token_id, password, token=True)
     assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
@@ -79,16 +80,18 @@ async def test_only_owners_and_renewers_change_a_token() -> None:
     await world.start()
     people = {name: (await world.by(name, name[0]))[0] for name in ("ann", "bob", "eve")}
     request = CreateDelegationTokenRequest(None, None, [CreatableRenewers("User", "bob")], 3 * HOUR_MS)
-    token = await people["ann"].send(CREATE, 3, request)
-    again = await people["bob"].send(RENEW, 2, RenewDelegationTokenRequest(token.hmac, HOUR_MS))
+    token = await people["ann"].send(ApiKey.CREATE_DELEGATION_TOKEN, 3, request)
+    again = await people["bob"].send(ApiKey.RENEW_DELEGATION_TOKEN, 2, RenewDelegationTokenRequest(token.hmac, HOUR_MS))
     assert again.error_code == ErrorCode.NONE
     assert again.expiry_timestamp_ms < token.expiry_timestamp_ms
-    mine = await people["eve"].send(RENEW, 2, RenewDelegationTokenRequest(token.hmac, HOUR_MS))
+    mine = await people["eve"].send(ApiKey.RENEW_DELEGATION_TOKEN, 2, RenewDelegationTokenRequest(token.hmac, HOUR_MS))
     assert mine.error_code == ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH
-    none = await people["ann"].send(RENEW, 2, RenewDelegationTokenRequest(b"x", HOUR_MS))
+    none = await people["ann"].send(ApiKey.RENEW_DELEGATION_TOKEN, 2, RenewDelegationTokenRequest(b"x", HOUR_MS))
     assert none.error_code == ErrorCode.DELEGATION_TOKEN_NOT_FOUND
     strange = CreateDelegationTokenRequest(None, None, [CreatableRenewers("Group", "x")], -1)
-    assert (await people["ann"].send(CREATE, 3, strange)).error_code == ErrorCode.INVALID_PRINCIPAL_TYPE
+    assert (
+        await people["ann"].send(ApiKey.CREATE_DELEGATION_TOKEN, 3, strange)
+    ).error_code == ErrorCode.INVALID_PRINCIPAL_TYPE
     await world.node.stop()
 
 
@@ -96,12 +99,12 @@ async def test_tokens_are_described_by_owner_and_go_when_they_are_over() -> None
     world = World()
     await world.start()
     ann, _ = await world.by("ann", "a")
-    created = await ann.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], 60_000))
+    created = await ann.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], 60_000))
 
     async def ids(owners: list[str] | None) -> list[str]:
         named = None if owners is None else [DescribeDelegationTokenOwner("User", name) for name in owners]
         there, _ = await world.by("eve", "e")
-        answer = await there.send(DESCRIBE, 3, DescribeDelegationTokenRequest(named))
+        answer = await there.send(ApiKey.DESCRIBE_DELEGATION_TOKEN, 3, DescribeDelegationTokenRequest(named))
         return [token.token_id for token in answer.tokens]
 
     assert await ids(None) == await ids(["ann"]) == [created.token_id]
@@ -115,6 +118,6 @@ async def test_nobody_gets_a_token_without_a_name() -> None:
     world = World()
     await world.start()
     connection = await world.network.host("client").dial(Connection, "node", 9092)
-    answer = await connection.send(CREATE, 3, CreateDelegationTokenRequest(None, None, [], -1))
+    answer = await connection.send(ApiKey.CREATE_DELEGATION_TOKEN, 3, CreateDelegationTokenRequest(None, None, [], -1))
     assert answer.error_code == ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     await world.node.stop()

@@ -11,6 +11,7 @@ from typing import Any, cast
 import pytest
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsRequest
@@ -76,7 +77,6 @@ def produce(topic: str, data: bytes | bytearray, acks: int = 1) -> ProduceReques
 @pytest.mark.parametrize("key", sorted(TABLE))
 def test_the_table_names_handlers_that_exist(key: int) -> None:
     assert TABLE[key].key == key
-    assert TABLE[key].handler == ALL[key][0], "named after the API"
     assert callable(importlib.import_module(f"kcli_server.handlers.{TABLE[key].handler}").handle)
     low, high = TABLE[key].versions
     assert api.served_versions(key)[0] == low <= high <= api.served_versions(key)[1]
@@ -86,11 +86,11 @@ def test_the_table_names_handlers_that_exist(key: int) -> None:
 async def test_every_version_is_served_with_the_emptiest_of_requests(key: int) -> None:
     service = plane(a=1).connect()
     request = getattr(importlib.import_module(f"kcli_protocol.messages.{ALL[key][0]}"), f"{ALL[key][1]}Request")()
-    if key == 18:
+    if key == ApiKey.API_VERSIONS:
         request = ApiVersionsRequest("a", "1")
     low, high = TABLE[key].versions
     for version in range(low, high + 1):
-        if key == 0:
+        if key == ApiKey.PRODUCE:
             request.acks = 1
         answer = service(framed(key, version, request))
         if isinstance(answer, AfterWrite):
@@ -103,12 +103,12 @@ async def test_what_is_produced_is_fetched_by_the_next_frame_of_the_same_read(ve
     p = plane(a=1)
     service = p.connect()
     data = p.batch(b"hello")
-    staged = service(framed(0, version, produce("a", data)))
-    fetched = read(service(framed(1, 12, fetch("a"))), 1, 12)
+    staged = service(framed(ApiKey.PRODUCE, version, produce("a", data)))
+    fetched = read(service(framed(ApiKey.FETCH, 12, fetch("a"))), ApiKey.FETCH, 12)
     (row,) = fetched.responses[0].partitions
     assert bytes(row.records)[61:] == bytes(data)[61:]
     assert isinstance(staged, AfterWrite)
-    produced = read(cast(Answer, staged.settle()), 0, version)
+    produced = read(cast(Answer, staged.settle()), ApiKey.PRODUCE, version)
     assert produced.responses[0].partition_responses[0].error_code == 0
 
 
@@ -116,7 +116,7 @@ async def test_nothing_keeps_a_view_of_the_receive_buffer_once_it_is_written() -
     p = plane(a=1)
     service = p.connect()
     for _ in range(3):
-        received = bytearray(framed(0, 9, produce("a", p.batch(b"x"))))
+        received = bytearray(framed(ApiKey.PRODUCE, 9, produce("a", p.batch(b"x"))))
         answer = service(memoryview(received))
         p.broker.staged_writes.flush()
         received.append(0)  # raises BufferError while there is a view
@@ -125,36 +125,36 @@ async def test_nothing_keeps_a_view_of_the_receive_buffer_once_it_is_written() -
 
 async def test_a_long_answer_says_the_same_under_the_eyes_of_an_authorizer() -> None:
     p = plane(a=PORTION, b=2)
-    frame = framed(3, 12, MetadataRequest(None))
+    frame = framed(ApiKey.METADATA, 12, MetadataRequest(None))
     plain = await cast(Awaitable[Any], p.connect()(frame))
     p.broker.authorizer = RequestAuthorizer(lambda: p.broker.image, [], otherwise=True, creates_topics=False)
     guarded = await cast(Awaitable[Any], p.connect()(frame))
     assert [len(piece) for piece in guarded if piece] == [len(piece) for piece in plain if piece], "in portions, too"
-    assert read(guarded, 3, 12) == read(plain, 3, 12)
+    assert read(guarded, ApiKey.METADATA, 12) == read(plain, ApiKey.METADATA, 12)
 
 
 async def test_acks_0_has_no_answer() -> None:
     p = plane(a=1)
-    assert p.connect()(framed(0, 9, produce("a", p.batch(b"x"), acks=0))) is None
+    assert p.connect()(framed(ApiKey.PRODUCE, 9, produce("a", p.batch(b"x"), acks=0))) is None
 
 
 async def test_acks_all_comes_later_and_holds_nobody_up() -> None:
     p = plane(a=1)
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
-    staged = p.connect()(framed(0, 9, produce("a", p.batch(b"x"), acks=-1)))
+    staged = p.connect()(framed(ApiKey.PRODUCE, 9, produce("a", p.batch(b"x"), acks=-1)))
     p.broker.staged_writes.flush()
     assert isinstance(staged, AfterWrite)
     later = staged.settle()
     assert isinstance(later, asyncio.Future)
     p.partition("a").follower_fetched(2, 1)  # type: ignore[arg-type]
-    produced = read(await later, 0, 9)
+    produced = read(await later, ApiKey.PRODUCE, 9)
     assert produced.responses[0].partition_responses[0].error_code == 0
 
 
 async def test_a_poll_is_awaited() -> None:
     p = plane(a=1)
-    answer = p.connect()(framed(1, 12, fetch("a", wait_ms=300)))
-    fetched = read(await cast(Awaitable[Any], answer), 1, 12)
+    answer = p.connect()(framed(ApiKey.FETCH, 12, fetch("a", wait_ms=300)))
+    fetched = read(await cast(Awaitable[Any], answer), ApiKey.FETCH, 12)
     assert fetched.responses[0].partitions[0].error_code == 0
     assert p.clock.now_ms() == 300
 
@@ -178,18 +178,20 @@ async def test_record_data_may_be_as_large_as_a_frame_and_rows_may_not() -> None
         ask(service, 0, 9, produce("a", p.batch(bytes(20_000_000)))).responses[0].partition_responses[0].error_code == 0
     )
     rows = [ListOffsetsTopic("a" * 30_000, [ListOffsetsPartition(0)])] * 600
-    large = framed(2, 5, ListOffsetsRequest(-1, topics=rows))
+    large = framed(ApiKey.LIST_OFFSETS, 5, ListOffsetsRequest(-1, topics=rows))
     assert disconnected(service, large) == f"a list_offsets request of {len(large)} bytes"
 
 
 async def test_assignments_of_a_group_may_be_as_large_as_a_frame_but_not_as_many() -> None:
     service = plane().connect()
     assignments = [SyncGroupRequestAssignment("m", bytes(20_000_000))]
-    answer = service(framed(14, 5, SyncGroupRequest("g", 1, "m", assignments=assignments)))
-    assert read(await cast(Awaitable[Any], answer), 14, 5).error_code
+    answer = service(framed(ApiKey.SYNC_GROUP, 5, SyncGroupRequest("g", 1, "m", assignments=assignments)))
+    assert read(await cast(Awaitable[Any], answer), ApiKey.SYNC_GROUP, 5).error_code
     many = [SyncGroupRequestAssignment("m", bytes(170))] * 100_001
     with pytest.raises(Disconnect, match="in more than 100000 rows"):
-        await cast(Awaitable[Any], service(framed(14, 5, SyncGroupRequest("g", 1, "m", assignments=many))))
+        await cast(
+            Awaitable[Any], service(framed(ApiKey.SYNC_GROUP, 5, SyncGroupRequest("g", 1, "m", assignments=many)))
+        )
 
 
 @pytest.mark.parametrize(("key", "version"), [(999, 0), (-1, 0), (0, 2), (0, 14), (1, -1), (3, 99), (4, 0), (52, 0)])
@@ -224,7 +226,7 @@ async def test_a_client_that_is_too_new_learns_which_version_to_ask(version: int
     """KIP-511: in version 0, whatever else it sent."""
 
     frame = b"\0\x12" + version.to_bytes(2, "big", signed=True) + (7).to_bytes(4, "big") + b"\xff" * 9
-    answered = read(plane().connect()(memoryview(frame)), 18, 0)
+    answered = read(plane().connect()(memoryview(frame)), ApiKey.API_VERSIONS, 0)
     assert answered.error_code == ErrorCode.UNSUPPORTED_VERSION
     assert answered.api_keys == (ApiVersion(18, *advertised(BROKER)[18]),)
 
@@ -263,7 +265,7 @@ def test_a_bug_is_logged_with_its_traceback_and_answered(caplog: pytest.LogCaptu
         service = p.connect()
         assert ask(service, 1, 12, fetch("a")).error_code == ErrorCode.UNKNOWN_SERVER_ERROR
         assert ask(service, 1, 4, fetch("a")).responses[0].partitions[0].error_code == ErrorCode.UNKNOWN_SERVER_ERROR
-        assert ask(service, 18, 3, ApiVersionsRequest("a", "1")).error_code == 0
+        assert ask(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1")).error_code == 0
 
     with caplog.at_level(logging.ERROR):
         run(main)
@@ -276,10 +278,10 @@ def test_a_bug_is_logged_with_its_traceback_and_answered(caplog: pytest.LogCaptu
 def test_a_bug_behind_an_await_is_answered_too(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         p = plane(a=1)
-        answer = p.connect()(framed(1, 12, fetch("a", wait_ms=300)))
+        answer = p.connect()(framed(ApiKey.FETCH, 12, fetch("a", wait_ms=300)))
         p.broker.partition("a", 0).close()  # so that whoever waits looks again
         p.broker.metadata.image = cast(Image, None)
-        fetched = read(await cast(Awaitable[Any], answer), 1, 12)
+        fetched = read(await cast(Awaitable[Any], answer), ApiKey.FETCH, 12)
         assert fetched.error_code == ErrorCode.UNKNOWN_SERVER_ERROR
 
     with caplog.at_level(logging.ERROR):
@@ -289,11 +291,11 @@ def test_a_bug_behind_an_await_is_answered_too(caplog: pytest.LogCaptureFixture)
 
 async def test_a_controllers_listener_serves_what_is_the_controllers() -> None:
     service = plane(a=1).connect(CONTROLLER)
-    answered = ask(service, 18, 3, ApiVersionsRequest("a", "1"))
+    answered = ask(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1"))
     keys = {row.api_key for row in answered.api_keys}
     assert keys == {key for key, entry in TABLE.items() if entry.planes & CONTROLLER}
     assert 0 not in keys
-    assert disconnected(service, framed(0, 9, produce("a", b""))) == "api key 0 version 9 is not served"
+    assert disconnected(service, framed(ApiKey.PRODUCE, 9, produce("a", b""))) == "api key 0 version 9 is not served"
 
 
 def test_versions_are_advertised_as_the_table_has_them() -> None:
@@ -303,7 +305,7 @@ def test_versions_are_advertised_as_the_table_has_them() -> None:
 def test_old_versions_of_produce_are_advertised_and_not_served() -> None:
     """KAFKA-18659: librdkafka writes uncompressed batches to a broker without these versions."""
     assert advertised(BROKER)[0] == (0, 13)
-    assert [route(BROKER, 0, version) is None for version in range(4)] == [True, True, True, False]
+    assert [route(BROKER, ApiKey.PRODUCE, version) is None for version in range(4)] == [True, True, True, False]
 
 
 @pytest.mark.parametrize("key", DATA_PLANE)
@@ -329,7 +331,7 @@ def test_damaged_requests_are_answered_or_end_the_connection(key: int, caplog: p
             if settled is not None and not isinstance(settled, list):
                 asyncio.get_running_loop().call_soon(asyncio.ensure_future(settled).cancel)
                 await asyncio.sleep(0)
-        assert ask(service, 18, 3, ApiVersionsRequest("a", "1")).error_code == 0
+        assert ask(service, ApiKey.API_VERSIONS, 3, ApiVersionsRequest("a", "1")).error_code == 0
 
     with caplog.at_level(logging.ERROR):
         run(main)
@@ -339,13 +341,15 @@ def test_damaged_requests_are_answered_or_end_the_connection(key: int, caplog: p
 def some_request(p: DataPlane, key: int) -> Any:
     module = importlib.import_module(f"kcli_protocol.messages.{ALL[key][0]}")
     requests = {
-        0: produce("a", p.batch(b"x")),
-        1: fetch("a", wait_ms=1, session_epoch=0),
-        2: ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", [ListOffsetsPartition(0)])]),
-        18: ApiVersionsRequest("name", "1"),
-        21: DeleteRecordsRequest([DeleteRecordsTopic("a", [DeleteRecordsPartition(0, -1)])], 1000),
-        23: OffsetForLeaderEpochRequest(topics=[OffsetForLeaderTopic("a", [OffsetForLeaderPartition(0)])]),
-        35: DescribeLogDirsRequest([DescribableLogDirTopic("a", [0])]),
-        61: DescribeProducersRequest([TopicRequest("a", [0])]),
+        ApiKey.PRODUCE: produce("a", p.batch(b"x")),
+        ApiKey.FETCH: fetch("a", wait_ms=1, session_epoch=0),
+        ApiKey.LIST_OFFSETS: ListOffsetsRequest(-1, topics=[ListOffsetsTopic("a", [ListOffsetsPartition(0)])]),
+        ApiKey.API_VERSIONS: ApiVersionsRequest("name", "1"),
+        ApiKey.DELETE_RECORDS: DeleteRecordsRequest([DeleteRecordsTopic("a", [DeleteRecordsPartition(0, -1)])], 1000),
+        ApiKey.OFFSET_FOR_LEADER_EPOCH: OffsetForLeaderEpochRequest(
+            topics=[OffsetForLeaderTopic("a", [OffsetForLeaderPartition(0)])]
+        ),
+        ApiKey.DESCRIBE_LOG_DIRS: DescribeLogDirsRequest([DescribableLogDirTopic("a", [0])]),
+        ApiKey.DESCRIBE_PRODUCERS: DescribeProducersRequest([TopicRequest("a", [0])]),
     }
     return requests.get(key) or getattr(module, f"{ALL[key][1]}Request")()

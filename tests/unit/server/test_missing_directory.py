@@ -5,6 +5,7 @@ import errno
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NO_LEADER, NodeId
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
@@ -15,7 +16,7 @@ from kcli_server.node import Node
 from tests.support.logs import NOW, records
 from tests.support.one_node import OneNode
 
-CREATE, ELECT = 19, 43
+ELECT = 43
 UNCLEAN = 1
 ONE_DIRECTORY, TWO_DIRECTORIES = "log.dirs=/data\n", "log.dirs=/data,/more\n"
 
@@ -25,7 +26,7 @@ async def with_two_directories() -> OneNode:
     world = OneNode(properties=TWO_DIRECTORIES)
     world.format_directory("/more")
     node = await world.start()
-    await world.ask(CREATE, CreateTopicsRequest([CreatableTopic("t", 2, 1)]))
+    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("t", 2, 1)]))
     assert {log.path.rpartition("/")[0] for log in node.logs} == {"/data", "/more"}
     for log in node.logs:
         log.append(records(1), 0, NOW)

@@ -6,6 +6,7 @@ import struct
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, NodeId
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
@@ -27,19 +28,18 @@ from tests.sim.loop import simulate
 from tests.support.nodes import CLUSTER_ID
 from tests.support.one_node import OneNode
 
-CREATE, DELETE, METADATA, CONFIGS, ALTER, QUORUM, CLUSTER = 19, 20, 3, 32, 44, 55, 60
 TOPIC = 2
 LOG = "/data/__cluster_metadata-0/00000000000000000000.log"
 
 
 async def create(world: OneNode, *names: str, partitions: int = 2) -> list[int]:
     request = CreateTopicsRequest([CreatableTopic(name, partitions, 1) for name in names])
-    return [row.error_code for row in (await world.ask(CREATE, request)).topics]
+    return [row.error_code for row in (await world.ask(ApiKey.CREATE_TOPICS, request)).topics]
 
 
 async def leaders(world: OneNode, name: str) -> list[tuple[int, int]]:
     """(leader, leader epoch) of each partition, according to Metadata."""
-    response = await world.ask(METADATA, MetadataRequest([MetadataRequestTopic(name=name)], False))
+    response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name=name)], False))
     return [(row.leader_id, row.leader_epoch) for row in response.topics[0].partitions]
 
 
@@ -74,7 +74,7 @@ async def test_the_port_that_a_node_took_for_monitors_is_listed_among_its_settin
     node = await world.start()
     assert node.metrics is not None
     resource = DescribeConfigsResource(4, "0", ["metrics.listener"])
-    response = await world.ask(CONFIGS, DescribeConfigsRequest([resource]))
+    response = await world.ask(ApiKey.DESCRIBE_CONFIGS, DescribeConfigsRequest([resource]))
     assert [row.value for row in response.results[0].configs] == [f"node:{node.metrics.port}"]
     await node.stop()
 
@@ -157,7 +157,7 @@ async def test_a_deleted_topic_takes_its_folders_along() -> None:
     world = OneNode()
     await world.start()
     await create(world, "gone")
-    response = await world.ask(DELETE, DeleteTopicsRequest(topics=[DeleteTopicState("gone")]))
+    response = await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("gone")]))
     assert [row.error_code for row in response.responses] == [0]
     assert [name for name in world.disk.list("/data") if name.startswith("gone-") and "delete" not in name] == []
     with pytest.raises(Rejected) as refused:
@@ -181,13 +181,13 @@ async def test_asking_for_a_topic_creates_it_where_that_is_allowed() -> None:
     world = OneNode(properties="num.partitions=3\n")
     await world.start()
     topics = [MetadataRequestTopic(name=name) for name in ("asked", "bad name", "__consumer_offsets")]
-    response = await world.ask(METADATA, MetadataRequest(topics))
+    response = await world.ask(ApiKey.METADATA, MetadataRequest(topics))
     assert [(row.error_code, len(row.partitions)) for row in response.topics] == [
         (ErrorCode.NONE, 3),
         (ErrorCode.INVALID_TOPIC_EXCEPTION, 0),
         (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0),
     ]
-    response = await world.ask(METADATA, MetadataRequest([MetadataRequestTopic(name="other")], False))
+    response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name="other")], False))
     assert [row.error_code for row in response.topics] == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
     await world.node.stop()
 
@@ -197,11 +197,11 @@ async def test_a_changed_setting_reaches_the_log() -> None:
     await world.start()
     await create(world, "first")
     change = AlterConfigsResource(TOPIC, "first", [AlterableConfig("max.message.bytes", 0, "500")])
-    response = await world.ask(ALTER, IncrementalAlterConfigsRequest([change]))
+    response = await world.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([change]))
     assert [row.error_code for row in response.responses] == [0]
     assert world.node.broker.partition("first", 1).log.settings.max_message_bytes == 500
     request = DescribeConfigsRequest([DescribeConfigsResource(TOPIC, "first", ["max.message.bytes"])])
-    rows = (await world.ask(CONFIGS, request)).results[0].configs
+    rows = (await world.ask(ApiKey.DESCRIBE_CONFIGS, request)).results[0].configs
     assert [(row.name, row.value, row.config_source) for row in rows] == [("max.message.bytes", "500", 1)]
     await world.node.stop()
 
@@ -210,20 +210,20 @@ async def test_the_quorum_and_the_cluster_describe_themselves() -> None:
     world = OneNode()
     await world.start()
     request = DescribeQuorumRequest([RequestTopicData("__cluster_metadata", [RequestPartitionData(0)])])
-    row = (await world.ask(QUORUM, request, controller=True)).topics[0].partitions[0]
+    row = (await world.ask(ApiKey.DESCRIBE_QUORUM, request, controller=True)).topics[0].partitions[0]
     assert (row.error_code, row.leader_id, row.high_watermark) == (0, 0, world.node.quorum.log.leo)
     other = DescribeQuorumRequest([RequestTopicData("other", [RequestPartitionData(0)])])
-    row = (await world.ask(QUORUM, other)).topics[0].partitions[0]
+    row = (await world.ask(ApiKey.DESCRIBE_QUORUM, other)).topics[0].partitions[0]
     assert row.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    cluster = await world.ask(CLUSTER, DescribeClusterRequest())
+    cluster = await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest())
     assert (cluster.cluster_id, [(b.broker_id, b.host, b.port) for b in cluster.brokers]) == (
         CLUSTER_ID,
         [(0, "node", 9092)],
     )
-    controllers = await world.ask(CLUSTER, DescribeClusterRequest(endpoint_type=2), controller=True)
+    controllers = await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2), controller=True)
     assert [(c.broker_id, c.port) for c in controllers.brokers] == [(0, 9093)]
     with pytest.raises(Rejected) as refused:
-        await world.ask(CLUSTER, DescribeClusterRequest(endpoint_type=2))
+        await world.ask(ApiKey.DESCRIBE_CLUSTER, DescribeClusterRequest(endpoint_type=2))
     assert refused.value.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE
     await world.node.stop()
 
@@ -296,7 +296,9 @@ async def test_clients_that_are_too_many_shut_no_controller_out() -> None:
     await asyncio.sleep(1)
     assert answered == [9092, 9092, 9093]
     change = AlterableConfig("max.connections", 0, "3")
-    await world.ask(ALTER, IncrementalAlterConfigsRequest([AlterConfigsResource(4, "", [change])]))
+    await world.ask(
+        ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([AlterConfigsResource(4, "", [change])])
+    )
     await asyncio.sleep(1)
     assert answered == [9092, 9092, 9093, 9092], "the client that waited is served"
     await world.node.stop()

@@ -11,24 +11,22 @@ import pytest
 import uvloop
 
 from kcli.cluster import certificate_authority
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from kcli_security import tls
-from kcli_server.apis import FETCH, JOIN_GROUP
 from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Tls
 from kcli_server.request_context import ClientConnection
-from tests.sim.client import CREATE_TOPICS, DELETE_TOPICS, Broken
+from tests.sim.client import Broken
 from tests.support.login_node import World as NodeWithLogIns
 from tests.support.nodes import HOST
 from tests.support.one_node import OneNode
 from tests.unit.server.net.wires import World, frame, turn
-
-FIND_COORDINATOR = 10
 
 
 @pytest.fixture(autouse=True)
@@ -87,8 +85,8 @@ async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() ->
     world, listener = NodeWithLogIns(), "SASL_PLAINTEXT"
     world.properties += "offsets.topic.replication.factor=1\n"
     await world.start()
-    await world.ask(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("first", 1, 1)]))
-    await world.ask(FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
+    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("first", 1, 1)]))
+    await world.ask(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
     await asyncio.sleep(10)  # the coordinators are there now
     asyncio.get_running_loop().set_task_factory(None)  # the simulator's keeps finished tasks
     gc.collect()
@@ -98,9 +96,9 @@ async def test_nothing_stays_of_clients_that_have_logged_in_read_and_joined() ->
     topics = [FetchTopic("first", partitions=[FetchPartition(0, partition_max_bytes=1_000)])]
     fetch = FetchRequest(max_wait_ms=500, min_bytes=1, topics=topics)
     for _ in range(3):  # so that a fast path answers
-        await consumer.send(FETCH, 12, fetch)
+        await consumer.send(ApiKey.FETCH, 12, fetch)
     join = JoinGroupRequest("g", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
-    unanswered = [consumer.send(FETCH, 12, fetch), member.send(JOIN_GROUP, 3, join)]
+    unanswered = [consumer.send(ApiKey.FETCH, 12, fetch), member.send(ApiKey.JOIN_GROUP, 3, join)]
     await asyncio.sleep(0.1)
     assert len(clients()) == 2
     consumer.close()
@@ -118,14 +116,14 @@ async def test_nothing_stays_of_deleted_partitions_and_their_coordinators() -> N
     world = OneNode(properties="offsets.topic.num.partitions=2\noffsets.topic.replication.factor=1\n")
     node = await world.start()
     asyncio.get_running_loop().set_task_factory(None)
-    await world.ask(FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
+    await world.ask(ApiKey.FIND_COORDINATOR, FindCoordinatorRequest(coordinator_keys=["g"]))
     await asyncio.sleep(10)
     join = JoinGroupRequest("g", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
-    assert not (await world.ask(JOIN_GROUP, join, 3)).error_code
+    assert not (await world.ask(ApiKey.JOIN_GROUP, join, 3)).error_code
     shard = node.broker.group_coordinator.shard_for("g")
     parts = [weakref.ref(part) for part in (shard, shard.core, shard.partition.log)]
     del shard
-    await world.ask(DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
+    await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
     await asyncio.sleep(600)  # the folders are deleted after a delay
     assert [part() for part in parts] == [None, None, None]
     await node.stop()

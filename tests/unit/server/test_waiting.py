@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest, EntityData, OpData, RequestEntryData
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
@@ -32,7 +33,7 @@ from kcli_protocol.messages.offset_commit import (
     OffsetCommitRequestTopic,
 )
 from kcli_server import authentication, dispatch
-from kcli_server.apis import BROKER, JOIN_GROUP
+from kcli_server.apis import BROKER
 from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
@@ -163,6 +164,6 @@ async def test_a_turn_of_the_loop_has_a_part_of_the_members_that_join_at_once(me
         other.send(metadata_frame)
         assert other.sent, "it does not wait for the members"
         await asyncio.sleep(9)
-    assert {answer_to(JOIN_GROUP, 3, wire.sent).generation_id for wire in wires} == {1}
+    assert {answer_to(ApiKey.JOIN_GROUP, 3, wire.sent).generation_id for wire in wires} == {1}
     assert turns.total > 2 * MOST, "this is no heavy work"
     assert turns.longest <= MOST

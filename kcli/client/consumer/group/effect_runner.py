@@ -24,19 +24,10 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_subscription
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import (
-    CONSUMER_GROUP_HEARTBEAT,
-    FIND_COORDINATOR,
-    HEARTBEAT,
-    JOIN_GROUP,
-    LEAVE_GROUP,
-    OFFSET_COMMIT,
-    OFFSET_FETCH,
-    SYNC_GROUP,
-    partitions_by_topic,
-)
+from kcli.client.pipeline.api_versions import partitions_by_topic
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.network import Network
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.consumer_protocol import PROTOCOL_TYPE
 from kcli_protocol.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatRequest,
@@ -50,14 +41,14 @@ from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequest
 CONNECT_TIMEOUT_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
 JOIN_MORE_MS = 5_000  # added to the time-out of a JoinGroup, which takes as long as a rebalance
 APIS: dict[type[Request], int] = {
-    FindCoordinator: FIND_COORDINATOR,
-    JoinGroup: JOIN_GROUP,
-    SyncGroup: SYNC_GROUP,
-    FetchOffsets: OFFSET_FETCH,
-    Heartbeat: HEARTBEAT,
-    CommitOffsets: OFFSET_COMMIT,
-    LeaveGroup: LEAVE_GROUP,
-    ConsumerHeartbeat: CONSUMER_GROUP_HEARTBEAT,
+    FindCoordinator: ApiKey.FIND_COORDINATOR,
+    JoinGroup: ApiKey.JOIN_GROUP,
+    SyncGroup: ApiKey.SYNC_GROUP,
+    FetchOffsets: ApiKey.OFFSET_FETCH,
+    Heartbeat: ApiKey.HEARTBEAT,
+    CommitOffsets: ApiKey.OFFSET_COMMIT,
+    LeaveGroup: ApiKey.LEAVE_GROUP,
+    ConsumerHeartbeat: ApiKey.CONSUMER_GROUP_HEARTBEAT,
 }
 Event = Callable[[float], list[Effect]]  # an event that a member handles, given the time
 

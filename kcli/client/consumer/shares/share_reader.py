@@ -16,12 +16,12 @@ from kcli.client.consumer.shares.share_member import Effect, Fail, FindCoordinat
 from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFetch, ShareSession
 from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import FIND_COORDINATOR, SHARE_ACKNOWLEDGE, SHARE_FETCH, SHARE_GROUP_HEARTBEAT
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA
 from kcli.errors import Failure, Refused, error_message, unsupported_groups
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
 from kcli_protocol.messages.share_acknowledge import ShareAcknowledgeResponse
@@ -181,7 +181,7 @@ class ShareReader:
             connection = self._connection(node, session)
             if connection is None:
                 continue
-            renewal_is_supported = connection.version(SHARE_ACKNOWLEDGE) >= share_requests.RENEWAL_VERSION
+            renewal_is_supported = connection.version(ApiKey.SHARE_ACKNOWLEDGE) >= share_requests.RENEWAL_VERSION
             if request := session.next_request(
                 now_ms, wants_records=wants_records, renewal_is_supported=renewal_is_supported
             ):
@@ -245,11 +245,14 @@ class ShareReader:
         deadline_ms = self._network.now_ms() + self._network.settings.request_timeout_ms
         if isinstance(request, ShareFetch):
             connection.request(
-                SHARE_FETCH, share_requests.fetch_request(self._settings, self._id, request), deadline_ms, on_response
+                ApiKey.SHARE_FETCH,
+                share_requests.fetch_request(self._settings, self._id, request),
+                deadline_ms,
+                on_response,
             )
         else:
             connection.request(
-                SHARE_ACKNOWLEDGE,
+                ApiKey.SHARE_ACKNOWLEDGE,
                 share_requests.acknowledge_request(self._settings, self._id, request),
                 deadline_ms,
                 on_response,
@@ -357,13 +360,15 @@ class ShareReader:
                     self._failure = failure
                 case FindCoordinator():
                     request = FindCoordinatorRequest(self._settings.group)
-                    self._request(self._network.any_connection(), FIND_COORDINATOR, request, self._on_coordinator)
+                    self._request(
+                        self._network.any_connection(), ApiKey.FIND_COORDINATOR, request, self._on_coordinator
+                    )
                 case ShareHeartbeat(epoch):
                     assert self._member.coordinator is not None, "it has been found"
                     settings = self._settings
                     beat = ShareGroupHeartbeatRequest(settings.group, self._id, epoch, settings.rack, (self._topic,))
                     connection = self._network.connection_to(self._member.coordinator)
-                    self._request(connection, SHARE_GROUP_HEARTBEAT, beat, self._on_heartbeat)
+                    self._request(connection, ApiKey.SHARE_GROUP_HEARTBEAT, beat, self._on_heartbeat)
 
     def _request(
         self, connection: BrokerConnection | None, api: int, message: Any, handle: Callable[[Any, float], list[Effect]]

@@ -11,14 +11,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import (
-    ADD_PARTITIONS_TO_TXN,
-    END_TXN,
-    FIND_COORDINATOR,
-    INIT_PRODUCER_ID,
-    TOPIC_IDS,
-    partitions_by_topic,
-)
+from kcli.client.pipeline.api_versions import TOPIC_IDS, partitions_by_topic
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.network import Network
@@ -36,6 +29,7 @@ from kcli.client.producer.txn.transaction import (
     Transaction,
 )
 from kcli.errors import Failure
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.add_partitions_to_txn import (
     AddPartitionsToTxnRequest,
     AddPartitionsToTxnResponse,
@@ -51,10 +45,10 @@ FEATURE, IMPLICIT_LEVEL = "transaction.version", 2
 ANNOUNCED_PRODUCE, ANNOUNCED_END = 11, 4  # the newest versions of the older protocol
 TRANSACTION = 1  # the coordinator type; 0 is for groups
 APIS: dict[type[Request], int] = {
-    FindCoordinator: FIND_COORDINATOR,
-    InitProducerId: INIT_PRODUCER_ID,
-    AddPartitions: ADD_PARTITIONS_TO_TXN,
-    EndTransaction: END_TXN,
+    FindCoordinator: ApiKey.FIND_COORDINATOR,
+    InitProducerId: ApiKey.INIT_PRODUCER_ID,
+    AddPartitions: ApiKey.ADD_PARTITIONS_TO_TXN,
+    EndTransaction: ApiKey.END_TXN,
 }
 
 

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, Topic, TopicPartition
-from kcli.client.model.offsets import LATEST
 from kcli.cluster.offline.stopped_cluster import StoppedCluster
 from kcli.commands.cluster.clone import plan, render, source_cluster
 from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, ClonedTopic, Conflict, Request
@@ -14,6 +13,7 @@ from kcli.commands.cluster.clone.source_cluster import Selection
 from kcli.errors import few_of
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 from kcli.records.ranges.source import RangeSource
+from kcli_protocol.special_timestamps import LATEST
 
 
 class Comparison:

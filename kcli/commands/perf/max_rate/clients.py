@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
-from kcli.client.pipeline.api_versions import LATEST
 from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers
 from kcli.client.pipeline.network import Network
@@ -22,6 +21,7 @@ from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
 from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK, send_chunk
 from kcli_protocol.records.batch import APPEND_TIME
+from kcli_protocol.special_timestamps import LATEST
 
 LOOK_MS = 50.0
 # A producer that wakes up later by less than this has not paused.

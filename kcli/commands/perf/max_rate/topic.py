@@ -14,13 +14,13 @@ from typing import Self
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, Refused
 from kcli.perf.disk_check import describe_disks, topic_storage
 from kcli.text.units import format_size
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 PREFIX = "perf-max-"
 OWN_NAME = re.compile(f"{PREFIX}[0-9a-f]{{8}}")

@@ -9,12 +9,14 @@ import asyncio
 from collections.abc import Callable
 from typing import NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, NodeId
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from kcli_protocol.records import batch
+from kcli_protocol.special_timestamps import LATEST
 from kcli_server.broker.membership.broker_connections import BrokerConnections
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.metadata.image import Image, Topic
@@ -24,8 +26,7 @@ from kcli_server.ports import Clock
 TakeBatch = Callable[[Buffer, int, batch.Header], None]
 
 SLICE_MS = 20  # the longest time between two turns of the event loop
-FETCH, LIST_OFFSETS = 1, 2
-CONSUMER, LATEST, EARLIEST = -1, -1, -2
+CONSUMER = -1
 ATTEMPT_MS = 5_000  # timeout of a request
 
 
@@ -109,7 +110,7 @@ class LeaderReader(NamedTuple):
         """EARLIEST, or LATEST: the high watermark, which a new leader tells once it knows the former one (KIP-207)."""
         requested = ListOffsetsTopic(self.topic.name, [ListOffsetsPartition(self.partition, timestamp=timestamp)])
         response = await self.connections.request(
-            self.leader, LIST_OFFSETS, ListOffsetsRequest(CONSUMER, 0, [requested]), ATTEMPT_MS
+            self.leader, ApiKey.LIST_OFFSETS, ListOffsetsRequest(CONSUMER, 0, [requested]), ATTEMPT_MS
         )
         row = response.topics[0].partitions[0]
         _raise_error(row.error_code)
@@ -123,7 +124,7 @@ class LeaderReader(NamedTuple):
             request = FetchRequest(
                 max_bytes=fetch_bytes, topics=[FetchTopic(self.topic.name, self.topic.topic_id, [requested])]
             )
-            response = await self.connections.request(self.leader, FETCH, request, ATTEMPT_MS)
+            response = await self.connections.request(self.leader, ApiKey.FETCH, request, ATTEMPT_MS)
             _raise_error(response.error_code)
             row = response.responses[0].partitions[0]
             _raise_error(row.error_code)

@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, SHARE_STATE_TOPIC, NodeId
 from kcli_protocol.messages import (
@@ -47,11 +48,23 @@ class _Api(NamedTuple):
 
 _I, _R, _W = initialize_share_group_state, read_share_group_state, write_share_group_state
 _D, _S = delete_share_group_state, read_share_group_state_summary
-INITIALIZE = _Api(83, _I.InitializeShareGroupStateRequest, _I.InitializeStateData, ShareCoordinator.initialize)
-READ = _Api(84, _R.ReadShareGroupStateRequest, _R.ReadStateData, ShareCoordinator.read)
-WRITE = _Api(85, _W.WriteShareGroupStateRequest, _W.WriteStateData, ShareCoordinator.write)
-DELETE = _Api(86, _D.DeleteShareGroupStateRequest, _D.DeleteStateData, ShareCoordinator.delete)
-SUMMARY = _Api(87, _S.ReadShareGroupStateSummaryRequest, _S.ReadStateSummaryData, ShareCoordinator.summary)
+INITIALIZE = _Api(
+    ApiKey.INITIALIZE_SHARE_GROUP_STATE,
+    _I.InitializeShareGroupStateRequest,
+    _I.InitializeStateData,
+    ShareCoordinator.initialize,
+)
+READ = _Api(ApiKey.READ_SHARE_GROUP_STATE, _R.ReadShareGroupStateRequest, _R.ReadStateData, ShareCoordinator.read)
+WRITE = _Api(ApiKey.WRITE_SHARE_GROUP_STATE, _W.WriteShareGroupStateRequest, _W.WriteStateData, ShareCoordinator.write)
+DELETE = _Api(
+    ApiKey.DELETE_SHARE_GROUP_STATE, _D.DeleteShareGroupStateRequest, _D.DeleteStateData, ShareCoordinator.delete
+)
+SUMMARY = _Api(
+    ApiKey.READ_SHARE_GROUP_STATE_SUMMARY,
+    _S.ReadShareGroupStateSummaryRequest,
+    _S.ReadStateSummaryData,
+    ShareCoordinator.summary,
+)
 
 
 class ShareStateClient:

@@ -11,6 +11,7 @@ import logging
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from dataclasses import dataclass, field
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, NodeId
 from kcli_protocol.messages.write_txn_markers import (
@@ -32,7 +33,6 @@ from kcli_server.txn.transaction_state_manager import SendMarkers
 
 logger = logging.getLogger(__name__)
 
-WRITE_TXN_MARKERS = 27
 RETRY_MS = 100
 ATTEMPT_MS = 10_000  # one leader's time to answer
 # The log has seen a later epoch of the producer or of the coordinator. The owner of that epoch ends the transaction.
@@ -155,7 +155,7 @@ class TxnMarkerSender:
             if node == self._node_id:
                 response = await self._write(request)
             else:
-                response = await self._peers.request(node, WRITE_TXN_MARKERS, request, ATTEMPT_MS)
+                response = await self._peers.request(node, ApiKey.WRITE_TXN_MARKERS, request, ATTEMPT_MS)
         except (Unreachable, Rejected) as e:
             logger.info("broker %d has not written markers of %d transactions: %s", node, len(items), e)
             for ending, partitions in items:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Mapping
 from enum import Enum
 from typing import NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, TRANSACTIONS_TOPIC, NodeId
 from kcli_protocol.messages.add_partitions_to_txn import (
@@ -31,7 +32,6 @@ from kcli_server.net.node_client import Unreachable
 from kcli_server.txn.transaction_log_records import partitions_by_topic
 from kcli_server.txn.transaction_metadata import TV2, TopicPartition
 
-ADD_PARTITIONS_TO_TXN = 24
 ATTEMPT_MS = 5_000
 
 
@@ -134,7 +134,7 @@ class TxnVerification:
         request = AddPartitionsToTxnRequest(transactions=[_row(question) for question in taken.values()])
         try:
             response: AddPartitionsToTxnResponse = await self._peers.request(
-                node, ADD_PARTITIONS_TO_TXN, request, ATTEMPT_MS
+                node, ApiKey.ADD_PARTITIONS_TO_TXN, request, ATTEMPT_MS
             )
         except (Unreachable, Rejected):
             for question in taken.values():

@@ -11,11 +11,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages import broker_registration
 from kcli_protocol.messages.broker_heartbeat import BrokerHeartbeatRequest, BrokerHeartbeatResponse
-from kcli_server.active_controller.broker_heartbeat_manager import HEARTBEAT, REGISTER_BROKER
 from kcli_server.broker.environment import BrokerEnvironment
 from kcli_server.broker.membership.controller_channel import ControllerChannel
 from kcli_server.log.log_dir import LogDir
@@ -144,7 +144,7 @@ class BrokerLifecycle:
             log_dirs=[directory.directory_id for directory in self._logs.dirs if directory.directory_id is not None],
             previous_broker_epoch=previous_epoch,
         )
-        response = await self._channel.request(REGISTER_BROKER, request)
+        response = await self._channel.request(ApiKey.BROKER_REGISTRATION, request)
         self.broker_epoch = BrokerEpoch(response.broker_epoch)
 
     async def unfence(self) -> None:
@@ -279,7 +279,10 @@ class BrokerLifecycle:
         )
         timeout_ms = SHUTDOWN_SEARCH_MS if want_shut_down else HEARTBEAT_MS
         response: BrokerHeartbeatResponse = await self._channel.request(
-            HEARTBEAT, request, timeout_ms=timeout_ms, answer_ms=SHUTDOWN_ANSWER_MS if want_shut_down else None
+            ApiKey.BROKER_HEARTBEAT,
+            request,
+            timeout_ms=timeout_ms,
+            answer_ms=SHUTDOWN_ANSWER_MS if want_shut_down else None,
         )
         self._reported_offline = frozenset(request.offline_log_dirs)
         return response

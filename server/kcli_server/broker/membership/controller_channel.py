@@ -22,6 +22,7 @@ from ipaddress import ip_address
 from typing import Any
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import RequestHeader, decode_response_header, request_frame
 from kcli_protocol.messages.envelope import EnvelopeRequest, EnvelopeResponse
@@ -34,13 +35,12 @@ from kcli_server.request_context import ClientConnection, RequestContext
 
 logger = logging.getLogger(__name__)
 
-CREATE_TOPICS, ENVELOPE, REGISTER_BROKER, BROKER_HEARTBEAT, REGISTER_CONTROLLER = 19, 58, 62, 63, 70
 RETRY_MS = 50
 ATTEMPT_MS = 5_000  # timeout of one attempt of this node
 FORWARDED_MS = 30_000  # timeout of a forwarded request, unless the client allows more
 RETRY_FOR_MS = 15_000  # how long attempts are repeated, unless the caller says otherwise
-HEARTBEATS = (REGISTER_BROKER, BROKER_HEARTBEAT, REGISTER_CONTROLLER)
-LONG_REQUESTS = (ENVELOPE, CREATE_TOPICS)
+HEARTBEATS = (ApiKey.BROKER_REGISTRATION, ApiKey.BROKER_HEARTBEAT, ApiKey.CONTROLLER_REGISTRATION)
+LONG_REQUESTS = (ApiKey.ENVELOPE, ApiKey.CREATE_TOPICS)
 # The connections for requests that may take long.
 FORWARD_CONNECTIONS = tuple(f"forwarding-{number}" for number in range(4))
 NO_CONTROLLER = (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.BROKER_NOT_AVAILABLE)
@@ -140,7 +140,7 @@ class ControllerChannel:
                     raise
             else:
                 try:
-                    response: EnvelopeResponse = await self._send(ENVELOPE, envelope, timeout_ms)
+                    response: EnvelopeResponse = await self._send(ApiKey.ENVELOPE, envelope, timeout_ms)
                 except Unreachable as e:
                     repeated |= e.sent
                     raise

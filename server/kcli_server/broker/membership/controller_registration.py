@@ -8,9 +8,9 @@ import logging
 from collections.abc import Mapping
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.controller_registration import ControllerRegistrationRequest, Feature, Listener
-from kcli_server.active_controller.broker_heartbeat_manager import REGISTER_CONTROLLER
 from kcli_server.broker.membership.controller_channel import ControllerChannel
 from kcli_server.config import NodeConfig
 from kcli_server.metadata.delta import Delta
@@ -79,7 +79,7 @@ class ControllerRegistration:
         last_warning = ""
         while True:
             try:
-                await self._channel.request(REGISTER_CONTROLLER, request)
+                await self._channel.request(ApiKey.CONTROLLER_REGISTRATION, request)
             except Rejected as e:
                 if e.code != ErrorCode.NOT_CONTROLLER:
                     raise

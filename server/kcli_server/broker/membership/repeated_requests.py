@@ -8,16 +8,17 @@ because all that is known is that the request may have been carried out. Other a
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 
 # By API key: the errors that may be an effect of the first attempt.
 POSSIBLE_OWN_EFFECTS: Mapping[int, tuple[ErrorCode, ...]] = {
-    19: (ErrorCode.TOPIC_ALREADY_EXISTS,),
-    20: (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID),
-    37: (ErrorCode.INVALID_PARTITIONS,),
-    64: (ErrorCode.BROKER_ID_NOT_REGISTERED,),
-    80: (ErrorCode.DUPLICATE_VOTER,),
-    81: (ErrorCode.VOTER_NOT_FOUND,),
+    ApiKey.CREATE_TOPICS: (ErrorCode.TOPIC_ALREADY_EXISTS,),
+    ApiKey.DELETE_TOPICS: (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID),
+    ApiKey.CREATE_PARTITIONS: (ErrorCode.INVALID_PARTITIONS,),
+    ApiKey.UNREGISTER_BROKER: (ErrorCode.BROKER_ID_NOT_REGISTERED,),
+    ApiKey.ADD_RAFT_VOTER: (ErrorCode.DUPLICATE_VOTER,),
+    ApiKey.REMOVE_RAFT_VOTER: (ErrorCode.VOTER_NOT_FOUND,),
 }
 ROWS = ("topics", "responses", "results")
 WHY = "The controller was lost while it served this request: it may have been carried out. Look before you try again."

@@ -23,10 +23,12 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import BrokerEpoch, NodeId
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, PartitionData, ReplicaState
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from kcli_protocol.values import value_class
 from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.broker.partitions.partition import Partition
@@ -39,8 +41,6 @@ from kcli_server.replication.partition_follower import BackOff, Locate, Position
 
 logger = logging.getLogger(__name__)
 
-FETCH, LIST_OFFSETS = 1, 2
-LATEST, EARLIEST = -1, -2
 WARN_AFTER_FAILURES = 5  # requests in a row
 FIRST_BACKOFF_MS = 20
 CATCHING_UP_MS = 50  # the leader's longest wait while replicas catch up: its answer tells whether they may join the ISR
@@ -258,7 +258,7 @@ class ReplicaFetcher:
         repeated_request = self._hooks.handle_responses(
             request, unthrottled, self._session, self._broker_epoch, self._catching_up, self._on_response
         )
-        response = await self._connection.request(FETCH, request, settings.timeout_ms, again=repeated_request)
+        response = await self._connection.request(ApiKey.FETCH, request, settings.timeout_ms, again=repeated_request)
         assert isinstance(response, FetchResponse)
         self._on_response()
         return response
@@ -395,7 +395,7 @@ class ReplicaFetcher:
             self._node_id, topics=[ListOffsetsTopic(name, partitions) for name, partitions in rows.items()]
         )
         try:
-            response = await self._connection.request(LIST_OFFSETS, request, self._settings.timeout_ms)
+            response = await self._connection.request(ApiKey.LIST_OFFSETS, request, self._settings.timeout_ms)
         except Unreachable:
             return {}
         return {

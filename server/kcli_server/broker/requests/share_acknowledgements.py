@@ -7,6 +7,7 @@ from asyncio import Future
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import TopicId, TopicIdPartition
 from kcli_server.broker.broker import Broker
@@ -15,7 +16,6 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.request_context import RequestContext
 from kcli_server.shares.record_deliveries import REJECT, RENEW, Acknowledgement
 
-SHARE_FETCH = 78
 Result = Rejected | Future[Rejected | None] | None  # the error, or a future for it; None: success
 MEMBER_ID_LETTERS = 36
 FIRST_RENEWING_VERSION = 2  # of both APIs
@@ -33,7 +33,7 @@ def find_partition(broker: Broker, ctx: RequestContext, partition_key: TopicIdPa
     """The partition, if this broker has it and the member may read it. Raises Rejected."""
     if broker.authorizer is not None:
         name = broker.image.topic_names.get(TopicId(partition_key[0]))
-        client = ctx.principal, ctx.client_host, SHARE_FETCH, ctx.api_version, "ShareFetch"
+        client = ctx.principal, ctx.client_host, ApiKey.SHARE_FETCH, ctx.api_version, "ShareFetch"
         if name is not None and not broker.authorizer.can_read_topic(*client, name):
             raise Rejected(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     return broker.partition(*partition_key)

@@ -6,14 +6,17 @@ Source: KIP-932, KIP-1226 (lag).
 from collections.abc import Collection, Iterable, Mapping
 from uuid import UUID
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, NodeId, TopicId
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+from kcli_protocol.special_timestamps import LATEST
 from kcli_server.broker.broker import Broker
 from kcli_server.net.node_client import Unreachable
 from kcli_server.shares.share_coordinator_shard import SharePartitionKey
 
-LIST_OFFSETS, CONSUMER, LATEST, ATTEMPT_MS = 2, -1, -1, 5_000
+CONSUMER = -1
+ATTEMPT_MS = 5_000
 
 
 async def forget_states(broker: Broker, group_id: str, topic_ids: Collection[UUID] | None) -> dict[UUID, ErrorCode]:
@@ -68,7 +71,7 @@ async def latest_offsets(
         request = ListOffsetsRequest(CONSUMER, 0, [ListOffsetsTopic(name, rows) for name, rows in topics.items()])
         offsets: dict[tuple[str, int], int | ErrorCode] = {}
         try:
-            response = await broker.broker_connections.request(leader, LIST_OFFSETS, request, ATTEMPT_MS)
+            response = await broker.broker_connections.request(leader, ApiKey.LIST_OFFSETS, request, ATTEMPT_MS)
             for topic_row in response.topics:
                 for row in topic_row.partitions:
                     offsets[topic_row.name, row.partition_index] = (

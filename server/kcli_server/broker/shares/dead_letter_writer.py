@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER
@@ -37,7 +38,6 @@ from kcli_server.shares.in_flight_batches import DeadRecords
 
 logger = logging.getLogger(__name__)
 
-PRODUCE = 0
 LETTERS_AT_ONCE = 200
 COPIED_BYTES = 1 << 20  # read at a time, to copy records into letters
 MAX_DECOMPRESSED_BYTES = 64 << 20  # records of batches with more are not copied
@@ -186,7 +186,7 @@ class DeadLetterWriter:
         rows = [TopicProduceData(topic.name, topic.topic_id, [PartitionProduceData(index, data)])]
         request = ProduceRequest(acks=-1, timeout_ms=REPLICAS_MS, topic_data=rows)
         try:
-            response = await self._connections.request(leader, PRODUCE, request, ANSWER_MS)
+            response = await self._connections.request(leader, ApiKey.PRODUCE, request, ANSWER_MS)
         except Unreachable as error:
             return ErrorCode.NETWORK_EXCEPTION, str(error)
         except Rejected as refused:

@@ -9,10 +9,10 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import INTERNAL_TOPICS
 from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicResult, CreateTopicsRequest
-from kcli_server.active_controller.topic_creation import CREATE_TOPICS
 from kcli_server.broker.membership.controller_channel import NO_CONTROLLER, ControllerChannel
 from kcli_server.config import NodeConfig
 from kcli_server.ports import Clock
@@ -79,7 +79,7 @@ class AutoTopicCreation:
     ) -> dict[str, CreatableTopicResult]:
         request = CreateTopicsRequest(topics, validate_only=validate_only)
         try:
-            response = await self._channel.request(CREATE_TOPICS, request, timeout_ms=0, answer_ms=ANSWER_MS)
+            response = await self._channel.request(ApiKey.CREATE_TOPICS, request, timeout_ms=0, answer_ms=ANSWER_MS)
         except Rejected as e:  # the controller refuses the whole request, or none is active
             refused = CreatableTopicResult(error_code=e.code, error_message=e.message)
             return {topic.name: refused for topic in topics}

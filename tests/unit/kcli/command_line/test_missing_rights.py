@@ -8,6 +8,7 @@ import pytest
 from kcli.command_line.missing_rights import MissingRight, MissingRights
 from kcli_protocol import api as protocol
 from kcli_protocol.acls import Operation, Pattern, Permission, Resource
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.error_response import refusal, response_of
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.metadata import (
@@ -82,6 +83,8 @@ def test_a_writer_without_create_misses_it_for_a_new_topic(seen: bool, needs: li
         code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if seen and not creates else ErrorCode.TOPIC_AUTHORIZATION_FAILED
         request = MetadataRequest([MetadataRequestTopic(name="t")], allow_auto_topic_creation=creates)
         rights.on_response(
-            3, MetadataResponse(topics=[MetadataResponseTopic(code, "t")]), lambda request=request: request
+            ApiKey.METADATA,
+            MetadataResponse(topics=[MetadataResponseTopic(code, "t")]),
+            lambda request=request: request,
         )
     assert list(rights.missing) == [MissingRight(operation, "TOPIC", "t") for operation in needs]

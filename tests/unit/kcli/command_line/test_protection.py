@@ -15,9 +15,9 @@ from kcli import guard
 from kcli.cli import ALIASES, run
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection, contexts, target
-from kcli.client.model.offsets import EARLIEST, LATEST
 from kcli.command_line.help_page import help_page
 from kcli.command_line.protection import APPROVED, guarding, use_connection
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.broker import Broker
 from tests.support.nodes import CLUSTER_ID, HOST, OPEN_WITH_ACLS
 from tests.support.reference import command_contexts

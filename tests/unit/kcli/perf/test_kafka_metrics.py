@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from kcli.client.consumer.group.group_settings import CLASSIC, CONSUMER
-from kcli.client.pipeline.api_versions import FETCH, HEARTBEAT, JOIN_GROUP, PRODUCE
 from kcli.client.pipeline.meter import CLIENT, Meter, timing
 from kcli.perf.kafka_metrics import consumer_metrics, producer_metrics
+from kcli_protocol.api_keys import ApiKey
 
 KAFKAS, CONSUMERS = (
     set(Path(__file__).with_name(f"{kind}-metrics.txt").read_text().splitlines()) for kind in ("producer", "consumer")
@@ -20,9 +20,9 @@ def counted() -> dict[str, float | str]:
     now = [0.0]
     meter = Meter(lambda: now[0])
     for size in (100, 300, 200):
-        meter.request_sent(NODE, PRODUCE, size)
+        meter.request_sent(NODE, ApiKey.PRODUCE, size)
         now[0] += 10
-        meter.response_received(NODE, 50, PRODUCE, now[0] - size / 10)
+        meter.response_received(NODE, 50, ApiKey.PRODUCE, now[0] - size / 10)
     meter.retried("t", 10, split=False)
     meter.delivered("t", 10, 80, 160)
     meter.delivered("t", 20, 280, 280)
@@ -92,7 +92,12 @@ def consumed(protocol: str | None = None) -> dict[str, float | str]:
     """Two fetches in two seconds: 30 records of 110 that are there, then 50 more; the log begins at 10."""
     now = [0.0]
     meter = Meter(lambda: now[0])
-    for api, size, latency in ((JOIN_GROUP, 50, 8), (HEARTBEAT, 9, 2), (FETCH, 400, 10), (FETCH, 600, 30)):
+    for api, size, latency in (
+        (ApiKey.JOIN_GROUP, 50, 8),
+        (ApiKey.HEARTBEAT, 9, 2),
+        (ApiKey.FETCH, 400, 10),
+        (ApiKey.FETCH, 600, 30),
+    ):
         meter.repeated("poll")
         meter.request_sent(NODE, api, 90)
         now[0] += latency

@@ -1,5 +1,6 @@
 """Reassignments of many partitions: decided in parts, answered as one."""
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
@@ -10,7 +11,6 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsReq
 from kcli_server.active_controller.partition_reassignment import PARTITIONS_A_PIECE
 from tests.support.one_node import OneNode
 
-CREATE_TOPICS, ALTER_REASSIGNMENTS = 19, 45
 MANY = 2 * PARTITIONS_A_PIECE + 1
 HERE, NOWHERE = (0,), (9,)
 
@@ -22,9 +22,9 @@ def topic(name: str, *replicas: tuple[int, ...]) -> ReassignableTopic:
 async def test_results_have_the_order_of_the_request() -> None:
     world = OneNode()
     await world.start()
-    await world.ask(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("one", 1, 1)], timeout_ms=60_000))
+    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("one", 1, 1)], timeout_ms=60_000))
     topics = [topic("one", HERE), topic("none", *[HERE] * MANY), topic("empty"), topic("one", NOWHERE)]
-    response = await world.ask(ALTER_REASSIGNMENTS, AlterPartitionReassignmentsRequest(topics=topics))
+    response = await world.ask(ApiKey.ALTER_PARTITION_REASSIGNMENTS, AlterPartitionReassignmentsRequest(topics=topics))
     unknown, refused = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_REPLICA_ASSIGNMENT
     assert [
         (topic_result.name, [(row.partition_index, row.error_code) for row in topic_result.partitions])

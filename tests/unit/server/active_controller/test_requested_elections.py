@@ -2,13 +2,13 @@
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, ElectLeadersResponse, TopicPartitions
 from kcli_server.active_controller.requested_elections import PARTITIONS_A_PIECE
 from tests.support.one_node import OneNode
 
-CREATE_TOPICS, ELECT_LEADERS = 19, 43
 MANY = 2 * PARTITIONS_A_PIECE + 1
 PREFERRED, NONSENSE = 0, 7
 NEEDLESS, UNKNOWN = ErrorCode.ELECTION_NOT_NEEDED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -25,19 +25,22 @@ async def test_results_have_the_order_of_the_request() -> None:
     world = OneNode()
     await world.start()
     topics = [CreatableTopic("large", MANY, 1), CreatableTopic("small", 1, 1)]
-    await world.ask(CREATE_TOPICS, CreateTopicsRequest(topics))
+    await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest(topics))
     named = [
         TopicPartitions("large", list(range(MANY + 1))),
         TopicPartitions("none", [0]),
         TopicPartitions("small", [0]),
     ]
-    answered = await world.ask(ELECT_LEADERS, ElectLeadersRequest(PREFERRED, named))
+    answered = await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, named))
     assert rows(answered) == {
         "large": [*((index, NEEDLESS) for index in range(MANY)), (MANY, UNKNOWN)],
         "none": [(0, UNKNOWN)],
         "small": [(0, NEEDLESS)],
     }
-    assert rows(await world.ask(ELECT_LEADERS, ElectLeadersRequest(PREFERRED, None))) == {"large": [], "small": []}
+    assert rows(await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(PREFERRED, None))) == {
+        "large": [],
+        "small": [],
+    }
     with pytest.raises(Rejected, match="Unknown election type"):
-        await world.ask(ELECT_LEADERS, ElectLeadersRequest(NONSENSE, None))
+        await world.ask(ApiKey.ELECT_LEADERS, ElectLeadersRequest(NONSENSE, None))
     await world.node.stop()

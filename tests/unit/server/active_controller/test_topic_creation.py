@@ -2,13 +2,13 @@
 
 from typing import Any
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_server.active_controller.topic_creation import TOPICS_A_PIECE
 from kcli_server.metadata.controller.topics import MAX_PARTITIONS_A_REQUEST
 from tests.support.one_node import OneNode
 
-CREATE_TOPICS = 19
 MANY = 2 * TOPICS_A_PIECE + 1
 
 
@@ -17,7 +17,7 @@ def wanted(count: int = MANY) -> list[CreatableTopic]:
 
 
 async def create(world: OneNode, topics: list[CreatableTopic], **options: Any) -> dict[str, int]:
-    response = await world.ask(CREATE_TOPICS, CreateTopicsRequest(topics, timeout_ms=60_000, **options))
+    response = await world.ask(ApiKey.CREATE_TOPICS, CreateTopicsRequest(topics, timeout_ms=60_000, **options))
     return {row.name: row.error_code for row in response.topics}
 
 

@@ -7,6 +7,7 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol.acls import Operation, Pattern, Permission, Resource
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import Rejected
 from kcli_protocol.messages.metadata import (
     MetadataRequest,
@@ -74,10 +75,22 @@ def test_a_super_user_is_always_allowed(api: Any, handler: str) -> None:
 def test_only_super_users_are_allowed_before_metadata_is_loaded() -> None:
     guard = RequestAuthorizer(Image, ["User:root"], otherwise=True, creates_topics=True)
     assert not guard.passes_unchanged(
-        cluster_rules.require_on_cluster(Operation.ALTER), "User:ann", "h", 57, 0, "update_features", None
+        cluster_rules.require_on_cluster(Operation.ALTER),
+        "User:ann",
+        "h",
+        ApiKey.UPDATE_FEATURES,
+        0,
+        "update_features",
+        None,
     )
     assert guard.passes_unchanged(
-        cluster_rules.require_on_cluster(Operation.ALTER), "User:root", "h", 57, 0, "update_features", None
+        cluster_rules.require_on_cluster(Operation.ALTER),
+        "User:root",
+        "h",
+        ApiKey.UPDATE_FEATURES,
+        0,
+        "update_features",
+        None,
     )
 
 
@@ -90,7 +103,9 @@ def test_metadata_responses_are_filtered_the_same_in_portions(wanted: list[str] 
         lambda: Image(offset=1, acls={entry.id: entry}), [], otherwise=False, creates_topics=False
     )
     request = MetadataRequest(None if wanted is None else [MetadataRequestTopic(name=name) for name in wanted])
-    ruling = guard.filter_request(rights(TABLE[3], "metadata", 12), "User:ann", "h", 3, 12, "metadata", request)
+    ruling = guard.filter_request(
+        rights(TABLE[ApiKey.METADATA], "metadata", 12), "User:ann", "h", ApiKey.METADATA, 12, "metadata", request
+    )
     assert ruling is not None
     assert ruling.complete_portion is not None
     visible_topics = ["seen-1", "hidden-1", "seen-2"] if wanted is None else [row.name for row in ruling.request.topics]
@@ -118,7 +133,7 @@ def test_the_audit_log_counts_partitions_like_apache_kafka(caplog: pytest.LogCap
         ]
     )
     with caplog.at_level(logging.DEBUG, access_check.audit.name):
-        guard.filter_request(topic_rules.produce, "User:ann", "10.0.0.7", 0, 9, "produce", request)
+        guard.filter_request(topic_rules.produce, "User:ann", "10.0.0.7", ApiKey.PRODUCE, 9, "produce", request)
     start = (
         "Principal = User:ann is {} operation = WRITE from host = 10.0.0.7 on resource = Topic:LITERAL:{} for request"
     )

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
@@ -13,7 +14,7 @@ from kcli_server.net.service import Answer
 from tests.support.data_plane import DataPlane, topic_id
 from tests.unit.server.handlers.worlds import ask_again, plane
 
-PRODUCE, FETCH, RECORDS = 0, 1, 90
+RECORDS = 90
 
 
 def _request(offset: int = 0, *, at_most: int = 300, epoch: int = -1, **fields: Any) -> FetchRequest:
@@ -37,7 +38,7 @@ def _filled() -> DataPlane:
     for number in range(RECORDS // 3):
         rows = [PartitionProduceData(0, data_plane.batch(*[b"%d" % number * 20] * 3))]
         data_plane.connect()(
-            _frame(PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=rows)]))
+            _frame(ApiKey.PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=rows)]))
         )
         data_plane.broker.staged_writes.flush()
     return data_plane
@@ -51,7 +52,7 @@ async def test_both_ways_give_the_same(version: int, at_most: int, min_bytes: in
     assert reading
     reads_on = data_plane.connect()
     for offset in range(RECORDS - 10):
-        frame = _frame(FETCH, version, _request(offset, at_most=at_most, min_bytes=min_bytes, epoch=0))
+        frame = _frame(ApiKey.FETCH, version, _request(offset, at_most=at_most, min_bytes=min_bytes, epoch=0))
         expected = _bytes(data_plane.connect()(frame))
         assert _bytes(reading.serve(7, -1, offset)) == expected
         assert _bytes(ask_again(reads_on, frame)) == expected
@@ -60,9 +61,9 @@ async def test_both_ways_give_the_same(version: int, at_most: int, min_bytes: in
 async def test_what_came_just_before_in_the_same_read_is_given_too() -> None:
     data_plane = _filled()
     service, rows = data_plane.connect(), [PartitionProduceData(0, data_plane.batch(b"new"))]
-    last = _frame(FETCH, 17, _request(RECORDS - 3, at_most=2000))
+    last = _frame(ApiKey.FETCH, 17, _request(RECORDS - 3, at_most=2000))
     before = [_bytes(ask_again(service, last)) for _ in range(3)]
-    service(_frame(PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=rows)])))
+    service(_frame(ApiKey.PRODUCE, 12, ProduceRequest(None, 1, 1000, [TopicProduceData("a", partition_data=rows)])))
     after = _bytes(ask_again(service, last))
     assert before == [before[0]] * 3
     assert len(after) > len(before[0])

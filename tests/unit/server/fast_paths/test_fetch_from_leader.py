@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import BrokerEpoch
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, ReplicaState
 from kcli_protocol.records import batch
@@ -16,7 +17,9 @@ from kcli_server.fast_paths.fetch_response_template import FetchResponseTemplate
 from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
 from tests.support.broker_partition import ID, World, registered
 
-FETCH, VERSION, SESSION, CLIENT = 1, 18, 99, "a-follower"
+VERSION = 18
+SESSION = 99
+CLIENT = "a-follower"
 
 
 class Following:
@@ -44,8 +47,8 @@ class Following:
         known, broker_epoch = {(ID, 0): self.partition}, lambda: BrokerEpoch(self.broker_epoch)
         path = FetchFromLeader.of(request, known, self.session, broker_epoch, self.joining, self.count)
         if path is not None:
-            header = frames.RequestHeader(FETCH, VERSION, 1, CLIENT)
-            path.first_request(frames.request_frame(header, api.encode_request(FETCH, VERSION, request)))
+            header = frames.RequestHeader(ApiKey.FETCH, VERSION, 1, CLIENT)
+            path.first_request(frames.request_frame(header, api.encode_request(ApiKey.FETCH, VERSION, request)))
         return path
 
     def count(self) -> None:
@@ -64,7 +67,7 @@ class Following:
         if following is None:
             return None
         header, at = frames.decode_request_header(following, 4)
-        request = api.decode_request(FETCH, VERSION, memoryview(following), at)
+        request = api.decode_request(ApiKey.FETCH, VERSION, memoryview(following), at)
         return header.correlation_id, request.session_epoch, request.topics[0].partitions[0].fetch_offset
 
     @property

@@ -9,11 +9,12 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState
 from kcli_server.fast_paths.fetch_request_pattern import FIRST_VERSION, FetchRequestPattern, FetchRequestTemplate
 
-FETCH, NEWEST = 1, 18
+NEWEST = 18
 WANT = FetchPartition(3, 5, 1000, 5, 7, 1 << 20)
 LAST = FetchRequest(
     replica_state=ReplicaState(2, 77),
@@ -26,13 +27,13 @@ LAST = FetchRequest(
 
 
 def frame(request: FetchRequest, version: int, client_id: str = "a-client", correlation_id: int = 1) -> memoryview:
-    header = RequestHeader(FETCH, version, correlation_id, client_id)
-    return memoryview(frames.request_frame(header, api.encode_request(FETCH, version, request))[4:])
+    header = RequestHeader(ApiKey.FETCH, version, correlation_id, client_id)
+    return memoryview(frames.request_frame(header, api.encode_request(ApiKey.FETCH, version, request))[4:])
 
 
 def decoded(data: memoryview, version: int) -> tuple[RequestHeader, int, Any]:
     header, at = frames.decode_request_header(data, 0)
-    return header, at, api.decode_request(FETCH, version, data, at)
+    return header, at, api.decode_request(ApiKey.FETCH, version, data, at)
 
 
 def learn(
@@ -118,8 +119,8 @@ def test_another_version_or_client_is_for_the_codec() -> None:
 @pytest.mark.parametrize("client_id", [None, "", "broker-1-fetcher-0"])
 def test_what_a_follower_asks_again_is_what_the_codec_writes(version: int, client_id: str | None) -> None:
     def whole(request: FetchRequest, correlation_id: int) -> bytes:
-        header = RequestHeader(FETCH, version, correlation_id, client_id)
-        return frames.request_frame(header, api.encode_request(FETCH, version, request))
+        header = RequestHeader(ApiKey.FETCH, version, correlation_id, client_id)
+        return frames.request_frame(header, api.encode_request(ApiKey.FETCH, version, request))
 
     again, rng = FetchRequestTemplate.of(whole(LAST, 1)), Random(version)
     assert again is not None
@@ -130,8 +131,8 @@ def test_what_a_follower_asks_again_is_what_the_codec_writes(version: int, clien
 
 
 def test_a_version_that_names_a_follower_elsewhere_is_for_the_codec() -> None:
-    header = RequestHeader(FETCH, FIRST_VERSION - 1, 1, "a-client")
+    header = RequestHeader(ApiKey.FETCH, FIRST_VERSION - 1, 1, "a-client")
     assert (
-        FetchRequestTemplate.of(frames.request_frame(header, api.encode_request(FETCH, FIRST_VERSION - 1, LAST)))
+        FetchRequestTemplate.of(frames.request_frame(header, api.encode_request(ApiKey.FETCH, FIRST_VERSION - 1, LAST)))
         is None
     )

@@ -7,10 +7,12 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.fetch import EpochEndOffset, FetchableTopicResponse, FetchResponse, PartitionData
 from kcli_server.fast_paths.fetch_response_template import FetchResponseReader, FetchResponseTemplate
 
-FETCH, FIRST_VERSION, NEWEST = 1, 15, 18
+FIRST_VERSION = 15
+NEWEST = 18
 SESSION, TOPIC, INDEX = 99, UUID(int=7), 3
 ROW = PartitionData(INDEX, 0, 1000, 900, 5, aborted_transactions=None, records=b"some batches")
 BOTH = pytest.mark.parametrize("version", range(FIRST_VERSION, NEWEST + 1))
@@ -18,7 +20,7 @@ BOTH = pytest.mark.parametrize("version", range(FIRST_VERSION, NEWEST + 1))
 
 def frame(version: int, response: FetchResponse) -> memoryview:
     frame = frames.response_frame(
-        4, api.header_versions(FETCH, version)[1], api.encode_response(FETCH, version, response)
+        4, api.header_versions(ApiKey.FETCH, version)[1], api.encode_response(ApiKey.FETCH, version, response)
     )
     return memoryview(frame)
 

@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
@@ -29,13 +30,13 @@ def framed(
 ) -> bytearray:
     rows = [PartitionProduceData(index + n, records) for n in range(partitions)]
     request = ProduceRequest(None, acks, timeout_ms, [TopicProduceData(topic, UUID(int=len(topic)), rows)])
-    header = RequestHeader(0, version, correlation_id, client)
-    return bytearray(frames.request_frame(header, api.encode_request(0, version, request))[4:])
+    header = RequestHeader(ApiKey.PRODUCE, version, correlation_id, client)
+    return bytearray(frames.request_frame(header, api.encode_request(ApiKey.PRODUCE, version, request))[4:])
 
 
 def decoded(frame: bytearray) -> ProduceRequest:
     header, at = frames.decode_request_header(frame)
-    request = api.decode_request(0, header.version, memoryview(frame), at)
+    request = api.decode_request(ApiKey.PRODUCE, header.version, memoryview(frame), at)
     assert isinstance(request, ProduceRequest)
     return request
 
@@ -81,8 +82,8 @@ OTHERS = [
     framed(client=None),
     framed(acks=1),
     framed(timeout_ms=1),
-    framed(10),
-    framed(8),
+    framed(ApiKey.FIND_COORDINATOR),
+    framed(ApiKey.OFFSET_COMMIT),
     framed(partitions=2),
 ]
 

@@ -7,6 +7,7 @@ from typing import Any, cast
 import pytest
 
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.ids import NodeId
@@ -32,8 +33,8 @@ def produce_to_all(batches: list[bytes], version: int, acks: int, correlation_id
     """A request with a batch for each partition."""
     rows = [PartitionProduceData(index, data) for index, data in enumerate(batches)]
     request = ProduceRequest(None, acks, TIMEOUT_MS, [TopicProduceData("a", topic_id("a"), rows)])
-    header = RequestHeader(0, version, correlation_id, "a-client")
-    return memoryview(bytearray(frames.request_frame(header, api.encode_request(0, version, request))[4:]))
+    header = RequestHeader(ApiKey.PRODUCE, version, correlation_id, "a-client")
+    return memoryview(bytearray(frames.request_frame(header, api.encode_request(ApiKey.PRODUCE, version, request))[4:]))
 
 
 def send(p: DataPlane, service: Service, *frames: memoryview) -> Any:
@@ -62,7 +63,9 @@ def replicated(p: DataPlane) -> None:
 def error(answer: list[bytes], version: int = 9) -> ErrorCode:
     whole = b"".join(answer)
     _, at = frames.decode_response_header(whole, 1, 4)
-    return ErrorCode(api.decode_response(0, version, whole, at).responses[0].partition_responses[0].error_code)
+    return ErrorCode(
+        api.decode_response(ApiKey.PRODUCE, version, whole, at).responses[0].partition_responses[0].error_code
+    )
 
 
 @pytest.mark.parametrize("version", range(3, 14))

@@ -4,6 +4,7 @@ import errno
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.long_messages import Portions
 from kcli_protocol.messages.api_versions import (
@@ -27,14 +28,7 @@ from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitP
 from kcli_protocol.messages.list_config_resources import ListConfigResourcesRequest
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from kcli_server import apis
-from kcli_server.handlers.api_versions import (
-    CLIENT_METRICS_APIS,
-    COMMANDS,
-    FORMER_GET_REPLICA_LOG_INFO,
-    GET_REPLICA_LOG_INFO,
-    NODES,
-    READ_TELEMETRY,
-)
+from kcli_server.handlers.api_versions import CLIENT_METRICS_APIS, COMMANDS, FORMER_GET_REPLICA_LOG_INFO, NODES
 from kcli_server.handlers.describe_topic_partitions import SORTED_AT_ONCE
 from kcli_server.handlers.metadata import PORTION
 from kcli_server.log.partition_log import AppendOrigin
@@ -131,15 +125,15 @@ async def versions(p: DataPlane, version: int, name: str = "a-client", release: 
 async def test_api_versions_are_those_of_the_table() -> None:
     p = plane()
     table = [
-        ApiVersion(key, *((0, 13) if key == 0 else api.versions))
+        ApiVersion(key, *((0, 13) if key == ApiKey.PRODUCE else api.versions))
         for key, api in sorted(apis.TABLE.items())
         if api.planes & apis.BROKER
     ]
     answered = await versions(p, 3)
     for software, unlisted in (
-        ("a-client", {GET_REPLICA_LOG_INFO, READ_TELEMETRY}),
-        (COMMANDS, {GET_REPLICA_LOG_INFO}),
-        (NODES, {FORMER_GET_REPLICA_LOG_INFO, READ_TELEMETRY}),
+        ("a-client", {ApiKey.GET_REPLICA_LOG_INFO, ApiKey.READ_TELEMETRY}),
+        (COMMANDS, {ApiKey.GET_REPLICA_LOG_INFO}),
+        (NODES, {FORMER_GET_REPLICA_LOG_INFO, ApiKey.READ_TELEMETRY}),
     ):
         expected = [row for row in table if row.api_key not in unlisted | CLIENT_METRICS_APIS]
         assert list((await versions(p, 3, software)).api_keys) == expected
@@ -154,10 +148,14 @@ async def test_api_versions_are_those_of_the_table() -> None:
 async def test_the_apis_for_client_metrics_are_listed_while_a_subscription_exists() -> None:
     """librdkafka logs a line at its start if it finds them."""
     p = plane()
-    for metrics, expected in ((None, set()), ("*", {71, 72}), (None, set())):
+    for metrics, expected in (
+        (None, set()),
+        ("*", {ApiKey.GET_TELEMETRY_SUBSCRIPTIONS, ApiKey.PUSH_TELEMETRY}),
+        (None, set()),
+    ):
         p.publish(ConfigRecord(ResourceType.CLIENT_METRICS, "all", "metrics", metrics))
         listed = {row.api_key for row in (await versions(p, 3)).api_keys}
-        assert listed & {71, 72, READ_TELEMETRY} == expected
+        assert listed & {71, 72, ApiKey.READ_TELEMETRY} == expected
 
 
 async def test_features() -> None:

@@ -4,6 +4,7 @@ import asyncio
 from typing import Any
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import RequestHeader, request_frame
 from kcli_protocol.messages.fetch import FetchRequest, FetchResponse, FetchTopic, PartitionData, ReplicaState
@@ -119,8 +120,8 @@ async def test_a_follower_that_asks_as_before_from_further_on_is_answered_with_t
     for epoch, comes in enumerate([*["before"] * 4, "while it waits", "never", "while it waits", "before"], 1):
         partition = want(offset=offset, current_leader_epoch=1, last_fetched_epoch=1 if offset else -1)
         asked = request(partition, session_id=sessions[0], session_epoch=epoch, **follower)
-        header = RequestHeader(1, 16, epoch, "a-follower")
-        frame = memoryview(request_frame(header, api.encode_request(1, 16, asked))[4:])
+        header = RequestHeader(ApiKey.FETCH, 16, epoch, "a-follower")
+        frame = memoryview(request_frame(header, api.encode_request(ApiKey.FETCH, 16, asked))[4:])
         if comes == "before":
             append(p)
             append(oracle)
@@ -152,10 +153,12 @@ async def test_a_follower_that_waits_gets_nothing_from_a_former_leader() -> None
             append(p)
         partition = want(offset=epoch - 1, current_leader_epoch=1, last_fetched_epoch=1)
         asked = request(partition, session_id=first.session_id, session_epoch=epoch, **follower)
-        frame = request_frame(RequestHeader(1, 16, 1, "a-follower"), api.encode_request(1, 16, asked))
+        frame = request_frame(
+            RequestHeader(ApiKey.FETCH, 16, 1, "a-follower"), api.encode_request(ApiKey.FETCH, 16, asked)
+        )
         answers.append(ask_again(service, frame[4:]))
     waits = answers[-1]
     assert isinstance(waits, AfterWrite)
     p.publish(p.registration("a", 0, leader=2, epoch=2, replicas=(1, 2), isr=(1, 2), partition_epoch=2))
     whole = await _whole(waits)
-    assert api.decode_response(1, 16, whole, 9) == FetchResponse(session_id=first.session_id)
+    assert api.decode_response(ApiKey.FETCH, 16, whole, 9) == FetchResponse(session_id=first.session_id)

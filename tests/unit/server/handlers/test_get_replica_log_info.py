@@ -3,6 +3,7 @@
 from uuid import UUID
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.get_replica_log_info import (
     GetReplicaLogInfoRequest,
@@ -58,11 +59,16 @@ def test_the_bytes_are_those_of_kafkas_schema() -> None:
     id_ = UUID(int=0x0102030405060708090A0B0C0D0E0F10)
     request = GetReplicaLogInfoRequest([TopicPartitions(id_, (1, 2))])
     wire = "02 0102030405060708090a0b0c0d0e0f10 03 00000001 00000002 00 00"
-    assert api.encode_request(10966, 0, request) == bytes.fromhex(wire)
-    assert api.encode_request(10966, 0, GetReplicaLogInfoRequest(None)) == b"\0\0"
+    assert api.encode_request(ApiKey.GET_REPLICA_LOG_INFO, 0, request) == bytes.fromhex(wire)
+    assert api.encode_request(ApiKey.GET_REPLICA_LOG_INFO, 0, GetReplicaLogInfoRequest(None)) == b"\0\0"
     rows = (PartitionLogInfo(1, 5, 6, 1 << 32, 0),)
     response = GetReplicaLogInfoResponse(3, 9, True, (TopicPartitionLogInfo(id_, rows),))
     expected = "00000003 0000000000000009 01 02 0102030405060708090a0b0c0d0e0f10"
     expected += "02 00000001 00000005 00000006 0000000100000000 0000 00 00 00"
-    assert api.encode_response(10966, 0, response) == bytes.fromhex(expected)
-    assert api.decode_response(10966, 0, api.encode_response(10966, 0, response)) == response
+    assert api.encode_response(ApiKey.GET_REPLICA_LOG_INFO, 0, response) == bytes.fromhex(expected)
+    assert (
+        api.decode_response(
+            ApiKey.GET_REPLICA_LOG_INFO, 0, api.encode_response(ApiKey.GET_REPLICA_LOG_INFO, 0, response)
+        )
+        == response
+    )

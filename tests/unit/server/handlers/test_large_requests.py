@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
@@ -20,15 +21,7 @@ from kcli_server.background.loop_turns import ROWS_PER_TURN
 from tests.support.one_node import OneNode
 
 MANY = 5_000
-LIST_OFFSETS, METADATA, FIND_COORDINATOR, CREATE_TOPICS, DELETE_TOPICS, DELETE_RECORDS, LEADER_EPOCHS = (
-    2,
-    3,
-    10,
-    19,
-    20,
-    21,
-    23,
-)
+LEADER_EPOCHS = 23
 
 
 async def ask_beside_others(world: OneNode, key: int, request: Any) -> tuple[Any, int]:
@@ -48,14 +41,18 @@ async def ask_beside_others(world: OneNode, key: int, request: Any) -> tuple[Any
 
 
 REQUESTS = {
-    DELETE_RECORDS: DeleteRecordsRequest([DeleteRecordsTopic("t", [DeleteRecordsPartition(i) for i in range(MANY)])]),
-    FIND_COORDINATOR: FindCoordinatorRequest(coordinator_keys=[f"g{i}" for i in range(MANY)]),
-    LIST_OFFSETS: ListOffsetsRequest(-1, 0, [ListOffsetsTopic("t", [ListOffsetsPartition(i) for i in range(MANY)])]),
-    METADATA: MetadataRequest([MetadataRequestTopic(name=f"t{i}") for i in range(MANY)], False),
+    ApiKey.DELETE_RECORDS: DeleteRecordsRequest(
+        [DeleteRecordsTopic("t", [DeleteRecordsPartition(i) for i in range(MANY)])]
+    ),
+    ApiKey.FIND_COORDINATOR: FindCoordinatorRequest(coordinator_keys=[f"g{i}" for i in range(MANY)]),
+    ApiKey.LIST_OFFSETS: ListOffsetsRequest(
+        -1, 0, [ListOffsetsTopic("t", [ListOffsetsPartition(i) for i in range(MANY)])]
+    ),
+    ApiKey.METADATA: MetadataRequest([MetadataRequestTopic(name=f"t{i}") for i in range(MANY)], False),
     LEADER_EPOCHS: OffsetForLeaderEpochRequest(
         -2, [OffsetForLeaderTopic("t", [OffsetForLeaderPartition(i) for i in range(MANY)])]
     ),
-    CREATE_TOPICS: CreateTopicsRequest([CreatableTopic(f"t{i}", 1, 1) for i in range(1_000)], 60_000, True),
+    ApiKey.CREATE_TOPICS: CreateTopicsRequest([CreatableTopic(f"t{i}", 1, 1) for i in range(1_000)], 60_000, True),
 }
 
 
@@ -75,7 +72,7 @@ async def test_a_topic_that_was_cut_in_pieces_has_one_row() -> None:
     await world.start()
     rows = [DeleteRecordsPartition(index) for index in range(MANY)]
     topics = [DeleteRecordsTopic("a", rows[:300]), DeleteRecordsTopic("b", rows), DeleteRecordsTopic("c", rows[:1])]
-    answer = await world.ask(DELETE_RECORDS, DeleteRecordsRequest(topics))
+    answer = await world.ask(ApiKey.DELETE_RECORDS, DeleteRecordsRequest(topics))
     assert [(topic.name, len(topic.partitions)) for topic in answer.topics] == [("a", 300), ("b", MANY), ("c", 1)]
     assert [row.partition_index for row in answer.topics[1].partitions] == list(range(MANY))
     await world.node.stop()
@@ -85,7 +82,7 @@ async def test_a_topic_that_is_named_twice_is_answered_once() -> None:
     world = OneNode()
     await world.start()
     request = MetadataRequest([MetadataRequestTopic(name=name) for name in ("a", "b", "a")], False)
-    assert [topic.name for topic in (await world.ask(METADATA, request)).topics] == ["a", "b"]
+    assert [topic.name for topic in (await world.ask(ApiKey.METADATA, request)).topics] == ["a", "b"]
     await world.node.stop()
 
 
@@ -94,7 +91,7 @@ async def test_topics_behind_one_that_is_named_twice_are_created_on_demand_again
     node = await world.start()
     topics = CreatableTopic("a", 1, 1), CreatableTopic("a", 1, 1), CreatableTopic("b", 1, 1)
     await node.broker.topic_creation.create(topics)
-    await world.ask(DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("b")], timeout_ms=10_000))
+    await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("b")], timeout_ms=10_000))
     assert (await node.broker.topic_creation.create([topics[2]]))["b"].error_code == 0
     assert set(node.broker.image.topics) == {"a", "b"}
     await world.node.stop()

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import alter_client_quotas, produce
 from kcli_protocol.messages import incremental_alter_configs as configs
 from kcli_protocol.records.batch import Record
@@ -57,13 +58,17 @@ def test_no_version_of_any_api_shows_bytes_or_a_text_that_could_be_secret() -> N
 )
 def test_the_value_of_a_setting_is_shown_if_it_is_known_to_be_no_password(name, shown) -> None:
     resource = configs.AlterConfigsResource(4, "0", [configs.AlterableConfig(name, 0, "7")])
-    fields = describe_fields(api.request_struct(44, 1), configs.IncrementalAlterConfigsRequest([resource]), {})
+    fields = describe_fields(
+        api.request_struct(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1), configs.IncrementalAlterConfigsRequest([resource]), {}
+    )
     assert fields["resources"][0]["configs"] == [{"name": name, "config_operation": 0, "value": shown}]
 
 
 def produced(records, version=13):
     topic = produce.TopicProduceData("a", TOPIC_A, [produce.PartitionProduceData(2, records)])
-    return describe_fields(api.request_struct(0, version), produce.ProduceRequest(None, 1, 500, [topic]), TOPIC_NAMES)
+    return describe_fields(
+        api.request_struct(ApiKey.PRODUCE, version), produce.ProduceRequest(None, 1, 500, [topic]), TOPIC_NAMES
+    )
 
 
 def test_of_records_it_shows_count_size_and_codec_and_of_a_topic_id_also_the_name() -> None:
@@ -87,5 +92,7 @@ def test_of_bytes_that_are_no_batch_it_shows_only_the_size(records) -> None:
 
 def test_a_number_that_json_lacks_is_a_text() -> None:
     entry = alter_client_quotas.RequestEntryData([], [alter_client_quotas.OpData("rate", float("nan"))])
-    fields = describe_fields(api.request_struct(49, 1), alter_client_quotas.AlterClientQuotasRequest([entry]), {})
+    fields = describe_fields(
+        api.request_struct(ApiKey.ALTER_CLIENT_QUOTAS, 1), alter_client_quotas.AlterClientQuotasRequest([entry]), {}
+    )
     assert fields["entries"][0]["ops"] == [{"key": "rate", "value": "nan", "remove": False}]

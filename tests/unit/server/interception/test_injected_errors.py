@@ -5,6 +5,7 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import describe_configs, fetch, find_coordinator, metadata, offset_fetch
 from kcli_server import apis
@@ -110,7 +111,7 @@ def test_an_error_that_kafka_gives_to_partitions_stands_there_without_a_selector
 
 
 def test_the_error_for_a_group_stands_at_the_group_and_that_for_a_topic_at_its_partitions() -> None:
-    request = two_row_request(9, 8)
+    request = two_row_request(ApiKey.OFFSET_FETCH, 8)
     assert injected("OffsetFetch", 8, request, group="b") == {CODE.name: ["b"]}
     assert injected("OffsetFetch", 8, request, group="b", topic="a") == {CODE.name: ["a-0", "a-1"]}
     all_topics = offset_fetch.OffsetFetchRequest("g", None)
@@ -119,22 +120,24 @@ def test_the_error_for_a_group_stands_at_the_group_and_that_for_a_topic_at_its_p
 
 def test_a_name_is_that_of_a_group_or_a_topic_only_if_its_type_says_so() -> None:
     lookup = find_coordinator.FindCoordinatorRequest(key_type=1, coordinator_keys=["a"])
-    assert subjects(api.request_struct(10, 4), lookup, {}) == [{"transactional_id": "a"}]
+    assert subjects(api.request_struct(ApiKey.FIND_COORDINATOR, 4), lookup, {}) == [{"transactional_id": "a"}]
     rows = [describe_configs.DescribeConfigsResource(kind, "a") for kind in (2, 4, 32)]
     request = describe_configs.DescribeConfigsRequest(rows)
-    assert subjects(api.request_struct(32, 4), request, {}) == [{"topic": "a"}, {}, {"group": "a"}]
+    assert subjects(api.request_struct(ApiKey.DESCRIBE_CONFIGS, 4), request, {}) == [{"topic": "a"}, {}, {"group": "a"}]
 
 
 def test_a_topic_with_an_unknown_id_is_not_selected_by_any_name() -> None:
     request = fetch.FetchRequest(topics=[fetch.FetchTopic("", UUID(int=999), [fetch.FetchPartition(0)])])
-    assert subjects(api.request_struct(1, 17), request, TOPIC_NAMES) == [{"topic": None, "partition": 0}]
+    assert subjects(api.request_struct(ApiKey.FETCH, 17), request, TOPIC_NAMES) == [{"topic": None, "partition": 0}]
 
 
 def test_an_error_after_the_work_replaces_the_served_row_which_has_both_a_name_and_an_id() -> None:
     request = metadata.MetadataRequest([metadata.MetadataRequestTopic(name=name) for name in "ab"])
     rows = [metadata.MetadataResponseTopic(name=name, topic_id=topic_id) for topic_id, name in TOPIC_NAMES.items()]
-    error = inject_error(3, 12, request, Selector(topic="a"), CODE, TOPIC_NAMES)
-    response = merge(api.response_struct(3, 12), metadata.MetadataResponse(topics=rows, cluster_id="c"), error.response)
+    error = inject_error(ApiKey.METADATA, 12, request, Selector(topic="a"), CODE, TOPIC_NAMES)
+    response = merge(
+        api.response_struct(ApiKey.METADATA, 12), metadata.MetadataResponse(topics=rows, cluster_id="c"), error.response
+    )
     assert [(row.name, row.error_code) for row in response.topics] == [("a", CODE), ("b", 0)]
     assert response.cluster_id == "c"
 

@@ -4,10 +4,11 @@ import pytest
 from kafka.protocol.broker_version_data import BROKER_API_VERSIONS
 
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import SIZE_BYTES, RequestHeader, request_frame
 from kcli_protocol.messages.api_versions import ApiVersionsRequest
-from kcli_server.apis import API_VERSIONS, BROKER, FETCH, PRODUCE
+from kcli_server.apis import BROKER
 from kcli_server.dispatch import ClientSession
 from kcli_server.interception import releases
 from kcli_server.interception.selector import CLIENT_APIS
@@ -50,8 +51,8 @@ async def test_a_release_before_4_0_has_no_transactions_of_version_2(tmp_path) -
 
 async def test_a_newer_api_versions_request_is_rejected_as_that_release_does_it(tmp_path) -> None:
     """KIP-511: from 2.4 on, the response has the versions of ApiVersions itself."""
-    body = api.encode_request(API_VERSIONS, 4, ApiVersionsRequest("java", "4"))
-    frame = memoryview(request_frame(RequestHeader(API_VERSIONS, 4, 1, "shop"), body))[SIZE_BYTES:]
+    body = api.encode_request(ApiKey.API_VERSIONS, 4, ApiVersionsRequest("java", "4"))
+    frame = memoryview(request_frame(RequestHeader(ApiKey.API_VERSIONS, 4, 1, "shop"), body))[SIZE_BYTES:]
     async with InterceptedNode(tmp_path) as world:
         session = ClientSession(world.node.broker, ClientConnection("client", 1, "PLAINTEXT"), BROKER)
         for release, versions in ("2.3", []), ("2.8", [3]):
@@ -60,7 +61,7 @@ async def test_a_newer_api_versions_request_is_rejected_as_that_release_does_it(
                 answer = b"".join(world.interceptor.intercept(session)(frame))
             assert [request.errors for request in requests] == [["UNSUPPORTED_VERSION"]]
             world.interceptor.close()
-            response = api.decode_response(API_VERSIONS, 0, answer, 2 * SIZE_BYTES)
+            response = api.decode_response(ApiKey.API_VERSIONS, 0, answer, 2 * SIZE_BYTES)
             assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
             assert [key.max_version for key in response.api_keys] == versions
 
@@ -69,6 +70,6 @@ async def test_nodes_keep_all_versions(tmp_path) -> None:
     async with InterceptedNode(tmp_path) as world:
         await world.intercept("0.11")
         versions, _ = await offered(world, "kcli-kafka", 4)
-        assert (versions[PRODUCE], versions[FETCH]) == (13, 18)
+        assert (versions[ApiKey.PRODUCE], versions[ApiKey.FETCH]) == (13, 18)
         await world.send(world.produce_request(), 13)
         assert world.end_offset() == 1

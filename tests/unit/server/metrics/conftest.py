@@ -6,8 +6,9 @@ from typing import NamedTuple
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from tests.sim.client import CREATE_TOPICS, Client
+from tests.sim.client import Client
 from tests.sim.loop import simulate
 from tests.sim.monitor import LISTENER, Scrape, get
 from tests.support.one_node import OneNode
@@ -35,7 +36,7 @@ def pages() -> Pages:
         world = OneNode(properties="".join(f"{name}={value}\n" for name, value in LISTENER.items()))
         await world.start()
         client = Client(world.network.host("client"), world.rng, "node", 9092)
-        await client.call(CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("t", 1, 1)], 5000))
+        await client.call(ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic("t", 1, 1)], 5000))
         await asyncio.sleep(1)  # the loop has been looked at
         monitor = world.network.host("monitor")
         return Pages(*[(await get(monitor, "node", path)).body for path in ("/metrics", "/jmx")])

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest, EntityData, OpData, RequestEntryData
 from kcli_server.quotas.quota_keys import PRODUCER_BYTE_RATE
@@ -9,7 +10,6 @@ from tests.sim.monitor import LISTENER, Scrape, get
 from tests.support.login_node import World
 
 SOCKETS = "kafka_server_socket_server_metrics"
-ALTER_QUOTAS = 49
 
 
 class Watched(World):
@@ -36,7 +36,7 @@ async def test_throttled_clients_are_listed_by_name() -> None:
     world = Watched()
     await world.start()
     entry = RequestEntryData([EntityData("user", "ann")], [OpData(PRODUCER_BYTE_RATE, 1000.0, False)])
-    answer = await world.ask(ALTER_QUOTAS, AlterClientQuotasRequest([entry], False))
+    answer = await world.ask(ApiKey.ALTER_CLIENT_QUOTAS, AlterClientQuotasRequest([entry], False))
     assert [entry.error_code for entry in answer.entries] == [ErrorCode.NONE]
     meter = world.node.broker.quotas.meter("User:ann", "app")
     assert meter is not None

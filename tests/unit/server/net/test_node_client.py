@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import decode_request_header, response_frame
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
@@ -21,7 +22,6 @@ from kcli_server.net.node_client import NodeClient, NodeClientLimits, Unreachabl
 from kcli_server.net.service import Disconnect, Service
 from tests.sim.network import MemoryNetwork
 
-FETCH, LIST_GROUPS, API_VERSIONS = 1, 16, 18
 Serve = Callable[[int, int, Any], Any]
 
 
@@ -30,7 +30,7 @@ class World:
 
     def __init__(self, serve: Serve, versions: dict[int, tuple[int, int]] | None = None) -> None:
         self.net = MemoryNetwork(Random(0))
-        self.versions = versions or {FETCH: (4, 18), LIST_GROUPS: (0, 5), API_VERSIONS: (0, 4)}
+        self.versions = versions or {ApiKey.FETCH: (4, 18), ApiKey.LIST_GROUPS: (0, 5), ApiKey.API_VERSIONS: (0, 4)}
         self.serve, self.connections = serve, 0
         self.registry = ConnectionRegistry(ConnectionLimits())
         self.peer = NodeClient(self.net.host("a"), "b", 1, "test")
@@ -51,7 +51,7 @@ class World:
     def _answer(self, frame: memoryview) -> Any:
         header, at = decode_request_header(frame)
         request = wire.decode_request(header.api_key, header.version, frame, at)
-        if header.api_key == API_VERSIONS:
+        if header.api_key == ApiKey.API_VERSIONS:
             response = ApiVersionsResponse(0, [ApiVersion(key, *span) for key, span in self.versions.items()])
             return self._frame(header, response)
         response = self.serve(header.api_key, header.version, request)
@@ -71,18 +71,20 @@ def groups(throttle_time_ms: int = 0) -> ListGroupsResponse:
 
 
 async def test_requests_have_the_newest_version_that_both_nodes_know() -> None:
-    world = World(lambda key, version, request: groups(version), {LIST_GROUPS: (0, 3)})
+    world = World(lambda key, version, request: groups(version), {ApiKey.LIST_GROUPS: (0, 3)})
     await world.up()
-    assert (await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)).throttle_time_ms == 3
-    assert (await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000, max_version=1)).throttle_time_ms == 1
+    assert (await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)).throttle_time_ms == 3
+    assert (
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000, max_version=1)
+    ).throttle_time_ms == 1
     assert world.connections == 1
 
 
 async def test_a_request_that_the_other_node_does_not_know_is_refused() -> None:
-    world = World(lambda *_: groups(), {LIST_GROUPS: (9, 9)})
+    world = World(lambda *_: groups(), {ApiKey.LIST_GROUPS: (9, 9)})
     await world.up()
     with pytest.raises(Rejected) as refused:
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
     assert refused.value.code == ErrorCode.UNSUPPORTED_VERSION
 
 
@@ -90,7 +92,7 @@ async def test_requests_are_pipelined_over_one_connection() -> None:
     count = iter(range(100))
     world = World(lambda *_: groups(next(count)))
     await world.up()
-    requests = [world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000) for _ in range(20)]
+    requests = [world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000) for _ in range(20)]
     assert [answer.throttle_time_ms for answer in await asyncio.gather(*requests)] == list(range(20))
     assert world.connections == 1
 
@@ -107,7 +109,7 @@ async def test_records_are_not_overwritten_by_later_responses(size: int) -> None
     await world.up()
     kept = []
     for _ in range(12):
-        answer = await world.peer.request(FETCH, FetchRequest(), 5000)
+        answer = await world.peer.request(ApiKey.FETCH, FetchRequest(), 5000)
         kept.append(answer.responses[0].partitions[0].records)
     assert all(isinstance(records, memoryview) for records in kept)
     assert [bytes(records) for records in kept] == [bytes([n]) * size for n in range(1, 13)]
@@ -122,7 +124,7 @@ async def test_the_buffer_is_reused_when_there_are_no_views_of_it(size: int) -> 
     await world.up()
 
     async def buffer() -> Any:
-        answer = await world.peer.request(FETCH, FetchRequest(), 1000)
+        answer = await world.peer.request(ApiKey.FETCH, FetchRequest(), 1000)
         return answer.responses[0].partitions[0].records.obj
 
     await buffer()  # a large one gets its buffer now
@@ -132,24 +134,24 @@ async def test_the_buffer_is_reused_when_there_are_no_views_of_it(size: int) -> 
 async def test_a_refused_connection_is_distinguished_from_a_missing_response() -> None:
     world = World(lambda *_: groups())
     with pytest.raises(Unreachable, match="b:1 refuses connections") as refused:
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
     assert refused.value.refused
     world.net.cut("a", "b")
     with pytest.raises(Unreachable, match="did not answer within 1000 ms") as silent:
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
     assert not silent.value.refused
 
 
 async def test_a_client_reconnects_when_the_other_node_is_back() -> None:
     world = World(lambda *_: groups())
     await world.up()
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
     world.down()
     for _ in range(5):
         with pytest.raises(Unreachable):
-            await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)
+            await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
     await world.up()
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
     assert world.connections == 2
 
 
@@ -159,7 +161,7 @@ async def test_failed_connection_attempts_have_a_growing_backoff() -> None:
     for _ in range(8):
         began = now()
         with pytest.raises(Unreachable):
-            await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000)
+            await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000)
         waited.append(round(now() - began, 1))
     limits = NodeClientLimits()
     assert waited[0] == 0.0
@@ -169,7 +171,7 @@ async def test_failed_connection_attempts_have_a_growing_backoff() -> None:
 async def test_all_waiting_requests_fail_with_the_connection() -> None:
     world = World(lambda *_: asyncio.sleep(1000))
     await world.up()
-    requests = [world.peer.request(LIST_GROUPS, ListGroupsRequest(), 60_000) for _ in range(3)]
+    requests = [world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 60_000) for _ in range(3)]
     waiting = asyncio.gather(*requests, return_exceptions=True)
     await asyncio.sleep(1)
     world.down()
@@ -181,9 +183,9 @@ async def test_a_missing_response_closes_the_connection() -> None:
     world = World(lambda *_: next(slow, groups()))
     await world.up()
     with pytest.raises(Unreachable, match="did not answer"):
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     assert not world.peer.connected
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     assert world.connections == 2
 
 
@@ -213,21 +215,21 @@ async def test_a_repeated_request_processes_each_response_but_the_last() -> None
 
     world = World(lambda *_: slowly())
     await world.up()
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     again = Counting(last=10)
-    answer = await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500, again=again)
+    answer = await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500, again=again)
     assert (answer.throttle_time_ms, again.heard_of) == (10, list(range(1, 11)))
-    assert (await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)).throttle_time_ms == 11
+    assert (await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)).throttle_time_ms == 11
 
 
 async def test_each_repeated_request_has_its_own_timeout() -> None:
     answers = iter([groups(0), groups(1), groups(2), asyncio.sleep(1000)])
     world = World(lambda *_: next(answers))
     await world.up()
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     again = Counting(last=10)
     with pytest.raises(Unreachable, match="did not answer within 500 ms"):
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500, again=again)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500, again=again)
     assert again.heard_of == [1, 2]
 
 
@@ -235,19 +237,19 @@ async def test_errors_of_a_repeated_request_reach_the_caller() -> None:
     answers = iter([groups(0), groups(1), groups(99), groups(3)])
     world = World(lambda *_: next(answers))
     await world.up()
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     with pytest.raises(Rejected):
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500, again=Counting(last=10))
-    assert (await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)).throttle_time_ms == 3
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500, again=Counting(last=10))
+    assert (await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)).throttle_time_ms == 3
 
 
 async def test_an_invalid_response_closes_the_connection() -> None:
     world = World(lambda *_: groups())
     await world.up()
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     world._frame = lambda header, response: [response_frame(header.correlation_id + 1, 1, b"")]  # type: ignore[method-assign]
     with pytest.raises(Unreachable, match="cannot be read"):
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     assert not world.peer.connected
 
 
@@ -255,11 +257,11 @@ async def test_an_invalid_response_closes_the_connection() -> None:
 async def test_a_response_to_an_unknown_request_closes_the_connection(again: Counting | None) -> None:
     world = World(lambda *_: groups())
     await world.up()
-    await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+    await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
     answers = world._frame
     world._frame = lambda header, response: answers(header._replace(correlation_id=77), response)  # type: ignore[method-assign]
     with pytest.raises(Unreachable, match="a response to request 77"):
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500, again=again)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500, again=again)
     assert again is None or again.heard_of == []
 
 
@@ -269,7 +271,7 @@ async def test_a_frame_beyond_the_limit_is_not_received() -> None:
     world.peer = NodeClient(world.net.host("a"), "b", 1, "test", NodeClientLimits(max_response_bytes=4000))
     await world.up()
     with pytest.raises(Unreachable, match="a frame of 50"):
-        await world.peer.request(FETCH, FetchRequest(), 500)
+        await world.peer.request(ApiKey.FETCH, FetchRequest(), 500)
 
 
 async def test_a_closed_client_sends_no_requests() -> None:
@@ -278,19 +280,19 @@ async def test_a_closed_client_sends_no_requests() -> None:
 
     world = World(hang_up)
     await world.up()
-    waiting = asyncio.ensure_future(world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500))
+    waiting = asyncio.ensure_future(world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500))
     await asyncio.sleep(0)
     world.peer.close()
     with pytest.raises(Unreachable, match="closed"):
         await waiting
     with pytest.raises(Unreachable, match="closed"):
-        await world.peer.request(LIST_GROUPS, ListGroupsRequest(), 500)
+        await world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 500)
 
 
 @pytest.mark.parametrize("cancelled", [False, True])
 async def test_requests_fail_when_a_connection_attempt_is_given_up(cancelled: bool) -> None:
     world = World(lambda *_: groups())
-    task = asyncio.create_task(world.peer.request(LIST_GROUPS, ListGroupsRequest(), 1000))
+    task = asyncio.create_task(world.peer.request(ApiKey.LIST_GROUPS, ListGroupsRequest(), 1000))
     await asyncio.sleep(0)
     world.peer.close()
     if cancelled:

@@ -5,13 +5,13 @@ import hashlib
 
 import pytest
 
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
     ScramCredentialUpsertion,
 )
 from kcli_server.node import CannotStart
 from tests.sim.monitor import get
-from tests.support.login_node import ALTER_SCRAM
 from tests.support.one_node import OneNode
 
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="secret:1" user_bob="other";'
@@ -56,7 +56,7 @@ async def test_a_scram_password_is_accepted_unless_it_is_empty(password: str, ex
     await world.start()
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)
     upsertion = ScramCredentialUpsertion("ann", 1, 4096, b"salt", salted)
-    await world.ask(ALTER_SCRAM, AlterUserScramCredentialsRequest([], [upsertion]))
+    await world.ask(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsRequest([], [upsertion]))
     assert await status(world, basic(f"ann:{password}")) == expected_status
 
 

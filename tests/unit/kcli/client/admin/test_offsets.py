@@ -4,12 +4,13 @@ import pytest
 
 from kcli.client.admin import routing
 from kcli.client.admin.retries import ELECTION_S
-from kcli.client.model.offsets import MAX_TIMESTAMP, LogPosition
+from kcli.client.model.offsets import LogPosition
 from kcli.errors import Refused, Unreachable
 from kcli_protocol.messages import delete_records as deleting
 from kcli_protocol.messages import fetch as fetching
 from kcli_protocol.messages import list_offsets as listing
 from kcli_protocol.messages import metadata
+from kcli_protocol.special_timestamps import MAX_TIMESTAMP
 from tests.support.hasty import Hasty
 from tests.support.scripted import HANG_UP, SILENCE, ScriptedBroker
 from tests.support.scripted_admin import admin

@@ -8,13 +8,14 @@ import pytest
 
 from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import BY_DURATION, EARLIEST, LATEST
+from kcli.client.pipeline.api_versions import BY_DURATION
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.errors import Failure, Refused
 from kcli_protocol.messages.fetch import AbortedTransaction
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from kcli_protocol.records.control import EndTxn, batch_of
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.log_broker import LogCluster
 from tests.support.message_sets import GIVEN, messages
 from tests.support.readers import T0, Reader, batch, filled, reader

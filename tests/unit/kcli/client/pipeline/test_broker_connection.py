@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from kcli.client.connection import Connection
-from kcli.client.pipeline.api_versions import FETCH, METADATA, THROTTLED_FROM, VERSIONS, api_name
+from kcli.client.pipeline.api_versions import THROTTLED_FROM, VERSIONS, api_name
 from kcli.client.pipeline.broker_connection import (
     STAGING_BYTES,
     BrokerConnection,
@@ -27,6 +27,7 @@ from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.network import Network
 from kcli.errors import Failure, Refused, Unreachable
 from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsResponse, FinalizedFeatureKey
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from tests.support.log_broker import LogCluster
@@ -44,7 +45,10 @@ def linked(
 ) -> Iterator[tuple[BrokerConnection, socket.socket]]:
     ours, theirs = socket.socketpair()
     with ours, theirs:
-        yield BrokerConnection(ours, ("h", 1), "me", BrokerVersions(spoken or {FETCH: (4, 17)}, {}), now_ms), theirs
+        yield (
+            BrokerConnection(ours, ("h", 1), "me", BrokerVersions(spoken or {ApiKey.FETCH: (4, 17)}, {}), now_ms),
+            theirs,
+        )
 
 
 def frame(correlation: int, body: bytes) -> bytes:
@@ -59,7 +63,7 @@ def asked(link: BrokerConnection, count: int) -> list[bytes | None]:
         found.extend(None if answer is None else bytes(answer) for answer in answers)
 
     for _ in range(count):
-        link.request_encoded(FETCH, VERSION, [[b"body"]], 1000, answered)
+        link.request_encoded(ApiKey.FETCH, VERSION, [[b"body"]], 1000, answered)
     link.flush()
     return found
 
@@ -98,7 +102,7 @@ def test_what_somebody_still_looks_at_is_not_written_over() -> None:
     bodies = [bytes([number]) * 100_000 for number in range(6)]
     with linked() as (link, broker):
         for number, body in enumerate(bodies, 1):
-            link.request_encoded(FETCH, VERSION, [[]], 1000, kept.extend)
+            link.request_encoded(ApiKey.FETCH, VERSION, [[]], 1000, kept.extend)
             broker.sendall(frame(number, body))
             while len(kept) < min(number, 3):
                 link.receive()
@@ -118,14 +122,17 @@ def test_reads_and_writes_are_counted_if_somebody_asks() -> None:
 
 
 def test_a_name_that_a_request_has_no_room_for_is_refused() -> None:
-    with linked(spoken={METADATA: (0, 13)}) as (link, _), pytest.raises(Refused, match="do not fit into a request"):
-        link.request(METADATA, MetadataRequest([MetadataRequestTopic(name=40_000 * "x")]), 1000, [].append)
+    with (
+        linked(spoken={ApiKey.METADATA: (0, 13)}) as (link, _),
+        pytest.raises(Refused, match="do not fit into a request"),
+    ):
+        link.request(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name=40_000 * "x")]), 1000, [].append)
 
 
 def test_requests_are_framed_and_numbered() -> None:
     with linked() as (link, broker):
         asked(link, 2)
-        head = struct.pack(">hh", FETCH, VERSION)
+        head = struct.pack(">hh", ApiKey.FETCH, VERSION)
         expected = b"".join(
             struct.pack(">i", 16) + head + struct.pack(">ih", number, 2) + b"me" + b"body" for number in (1, 2)
         )
@@ -136,7 +143,7 @@ def test_requests_are_framed_and_numbered() -> None:
 def test_what_the_socket_does_not_take_waits() -> None:
     with linked() as (link, broker):
         body = bytes(range(256)) * 20_000
-        link.request_encoded(FETCH, VERSION, [[body[:1000], body[1000:]]], 1000, None)
+        link.request_encoded(ApiKey.FETCH, VERSION, [[body[:1000], body[1000:]]], 1000, None)
         link.flush()
         assert link.has_unsent_data
         got = b""
@@ -158,7 +165,7 @@ def test_nothing_is_sent_to_a_broker_that_reads_no_more() -> None:
         assert (link.muted_until_ms, link.next_deadline_ms) == (1300, 1300)
         now[0] = 1100
         link.mute(100)  # that is within the time that it keeps still anyway
-        link.request_encoded(FETCH, VERSION, [[b"body"]], 1150, lambda answer: None)
+        link.request_encoded(ApiKey.FETCH, VERSION, [[b"body"]], 1150, lambda answer: None)
         link.flush()
         assert select.select([broker], [], [], 0)[0] == []
         for number in (1, 2):
@@ -323,17 +330,18 @@ def test_over_tls(identity: tuple[Path, Path]) -> None:
 
 def test_an_old_broker_is_asked_for_its_versions_once_more() -> None:
     unknown = struct.pack(">iihi", 10, 0, 35, 0)
-    answers = iter([unknown, ApiVersionsResponse(api_keys=[ApiVersion(FETCH, 4, 11)])])
+    answers = iter([unknown, ApiVersionsResponse(api_keys=[ApiVersion(ApiKey.FETCH, 4, 11)])])
     with ScriptedBroker({"ApiVersions": lambda request: next(answers)}) as broker:
         link = open_connection(broker.address, {}, 5)
         link.close()
         assert [version for _, version, _ in broker.asked] == [3, 0]
-        assert (link.version(FETCH), link.features) == (11, {})
+        assert (link.version(ApiKey.FETCH), link.features) == (11, {})
 
 
 def test_the_levels_of_features_are_learnt() -> None:
     response = ApiVersionsResponse(
-        api_keys=[ApiVersion(FETCH, 4, 11)], finalized_features=[FinalizedFeatureKey("transaction.version", 2, 1)]
+        api_keys=[ApiVersion(ApiKey.FETCH, 4, 11)],
+        finalized_features=[FinalizedFeatureKey("transaction.version", 2, 1)],
     )
     with ScriptedBroker({"ApiVersions": response}) as broker:
         link = open_connection(broker.address, {}, 5)

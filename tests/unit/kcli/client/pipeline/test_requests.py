@@ -10,13 +10,14 @@ import pytest
 from kcli.client.consumer import fetch_request
 from kcli.client.consumer.fetch_request import FetchedPartition, FetchLimits, FetchPosition
 from kcli.client.pipeline import api_versions
-from kcli.client.pipeline.api_versions import FETCH, LIST_OFFSETS, METADATA, PRODUCE, TOPIC_IDS, VERSIONS
+from kcli.client.pipeline.api_versions import TOPIC_IDS, VERSIONS
 from kcli.client.pipeline.broker_connection import BrokerConnection, BrokerVersions, Malformed
 from kcli.client.pipeline.topology import Topic
 from kcli.client.producer import produce_request
 from kcli.client.producer.produce_request import ProduceResult, SingleBatchRequest
 from kcli.errors import Refused
 from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import fetch as fetch_messages
 from kcli_protocol.messages.fetch import FetchableTopicResponse, FetchPartition, FetchRequest, FetchResponse, FetchTopic
 from kcli_protocol.messages.list_offsets import (
@@ -56,7 +57,7 @@ def test_every_version_that_is_spoken_has_its_messages(key: int) -> None:
         assert "throttle_time_ms" in api.response_struct(key, api_versions.THROTTLED_FROM[key]).make.__slots__
 
 
-@pytest.mark.parametrize("version", versions(PRODUCE))
+@pytest.mark.parametrize("version", versions(ApiKey.PRODUCE))
 def test_a_batch_that_goes_alone_is_sent_as_among_many(version: int) -> None:
     alone = SingleBatchRequest(version, 1, 900, Topic("a", ID), 300)
     for size in (40, 40, 0, 20_000, 40):
@@ -65,7 +66,7 @@ def test_a_batch_that_goes_alone_is_sent_as_among_many(version: int) -> None:
         assert b"".join(alone.encode(batch)) == b"".join(among_many)
 
 
-@pytest.mark.parametrize("version", versions(PRODUCE))
+@pytest.mark.parametrize("version", versions(ApiKey.PRODUCE))
 @pytest.mark.parametrize(
     "row",
     [
@@ -81,16 +82,16 @@ def test_success_is_known_at_a_glance_and_nothing_else_is_taken_for_it(
 ) -> None:
     """Records that the fast path does not recognise are parsed."""
     message = ProduceResponse((TopicProduceResponse("a", ID, (row,)),), 0)
-    response = api.encode_response(PRODUCE, version, message)
+    response = api.encode_response(ApiKey.PRODUCE, version, message)
     offsets = SingleBatchRequest(version, 1, 900, Topic("a", ID), 3).success_offsets([response, None, response])
     if offsets:
         (offset,) = offsets  # those after a missing response are not looked at
         assert produce_request.read_results(message, {}) == {("a", 3): ProduceResult(0, offset, None, ())}
-    if api.header_versions(PRODUCE, version)[0] > 1:
+    if api.header_versions(ApiKey.PRODUCE, version)[0] > 1:
         assert bool(offsets) == (row == PartitionProduceResponse(3, 0, 77, -1, 5))
 
 
-@pytest.mark.parametrize("version", versions(PRODUCE))
+@pytest.mark.parametrize("version", versions(ApiKey.PRODUCE))
 def test_batches_are_sent(version: int) -> None:
     payload: dict[Topic, list[tuple[int, produce_request.BatchPieces]]] = {
         Topic("a", ID): [(0, (b"head", b"body" * 100)), (5, (b"x",))],
@@ -107,7 +108,7 @@ def test_batches_are_sent(version: int) -> None:
         ),
     )
     assert b"".join(produce_request.encode_request(version, -1, 1500, payload)) == api.encode_request(
-        PRODUCE, version, expected
+        ApiKey.PRODUCE, version, expected
     )
 
 
@@ -141,7 +142,7 @@ def test_records_are_asked_for() -> None:
     assert fetch_request.build_request(FetchLimits(500, 2, 300, 400, "here"), True, wanted) == expected
 
 
-@pytest.mark.parametrize("version", versions(FETCH))
+@pytest.mark.parametrize("version", versions(ApiKey.FETCH))
 def test_records_are_understood(version: int) -> None:
     rows = (
         fetch_messages.PartitionData(
@@ -153,8 +154,8 @@ def test_records_are_understood(version: int) -> None:
         ),
         fetch_messages.PartitionData(3, 6, aborted_transactions=None, records=None),
     )  # fmt: skip
-    body = api.encode_response(FETCH, version, FetchResponse(responses=(FetchableTopicResponse("a", ID, rows),)))
-    partitions = list(fetch_request.fetched_partitions(api.decode_response(FETCH, version, body), {ID: "a"}))
+    body = api.encode_response(ApiKey.FETCH, version, FetchResponse(responses=(FetchableTopicResponse("a", ID, rows),)))
+    partitions = list(fetch_request.fetched_partitions(api.decode_response(ApiKey.FETCH, version, body), {ID: "a"}))
     start, near = 30 if version >= 5 else -1, 2 if version >= 11 else fetch_request.NO_REPLICA
     assert partitions == [
         FetchedPartition("a", 0, 0, 50, 40, start, ((8, 35),), memoryview(b"records"), near),
@@ -163,15 +164,17 @@ def test_records_are_understood(version: int) -> None:
 
 
 ANSWERS: dict[int, Any] = {
-    METADATA: MetadataResponse(
+    ApiKey.METADATA: MetadataResponse(
         brokers=(MetadataResponseBroker(1, "one", 9092),),
         topics=(MetadataResponseTopic(0, "a", ID, False, (MetadataResponsePartition(0, 0, 1, 5, (1,), (1,)),)),),
     ),
-    LIST_OFFSETS: ListOffsetsResponse(topics=(ListOffsetsTopicResponse("a", (ListOffsetsPartitionResponse(),)),)),
-    PRODUCE: ProduceResponse(
+    ApiKey.LIST_OFFSETS: ListOffsetsResponse(
+        topics=(ListOffsetsTopicResponse("a", (ListOffsetsPartitionResponse(),)),)
+    ),
+    ApiKey.PRODUCE: ProduceResponse(
         (TopicProduceResponse("a", ID, (PartitionProduceResponse(3, 87, -1, -1, -1, (), "no"),)),)
     ),
-    FETCH: FetchResponse(
+    ApiKey.FETCH: FetchResponse(
         responses=(FetchableTopicResponse("a", ID, (fetch_messages.PartitionData(0, records=b"abc"),)),)
     ),
 }
@@ -193,15 +196,15 @@ def test_an_answer_that_ends_anywhere_is_malformed_and_nothing_else(key: int) ->
 
 
 def test_versions_are_chosen_from_both_sides() -> None:
-    chosen = [api_versions.common_version(FETCH, *theirs) for theirs in ((0, 11), (4, 99), (18, 20))]
+    chosen = [api_versions.common_version(ApiKey.FETCH, *theirs) for theirs in ((0, 11), (4, 99), (18, 20))]
     assert chosen == [11, 17, None]
-    assert TOPIC_IDS in versions(FETCH)
+    assert TOPIC_IDS in versions(ApiKey.FETCH)
 
 
 def test_a_broker_without_a_common_version_is_reported() -> None:
     link = object.__new__(BrokerConnection)
-    link.address, link._versions, link._common_versions = ("h", 1), {FETCH: (0, 3)}, {}
-    for key in (FETCH, PRODUCE):
+    link.address, link._versions, link._common_versions = ("h", 1), {ApiKey.FETCH: (0, 3)}, {}
+    for key in (ApiKey.FETCH, ApiKey.PRODUCE):
         with pytest.raises(Refused, match=r"The broker at h:1 and kcli support no common version of (Fetch|Produce)"):
             link.version(key)
 

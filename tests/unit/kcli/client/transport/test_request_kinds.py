@@ -8,10 +8,11 @@ from kcli import guard
 from kcli.client import admin as admin_client
 from kcli.client.admin.kafka_python import KafkaPythonRequest
 from kcli.client.connection import Connection
-from kcli.client.pipeline.api_versions import METADATA, VERSIONS, api_name
+from kcli.client.pipeline.api_versions import VERSIONS, api_name
 from kcli.client.pipeline.network import Network
 from kcli.client.transport.request_kinds import READING, only_reads
 from kcli.guard import ChangeRefused
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.messages.create_topics import CreateTopicsRequest
 from kcli_protocol.messages.metadata import MetadataRequest
@@ -63,5 +64,5 @@ def test_the_pipeline_sends_no_other_request(connection):
                 with pytest.raises(ChangeRefused):
                     to_broker.request_encoded(api, version, [[b""]], 0, None)
         with pytest.raises(ChangeRefused):
-            to_broker.request(METADATA, MetadataRequest([], allow_auto_topic_creation=True), 0, print)
+            to_broker.request(ApiKey.METADATA, MetadataRequest([], allow_auto_topic_creation=True), 0, print)
         assert not to_broker.has_unsent_data

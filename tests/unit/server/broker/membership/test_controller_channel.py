@@ -9,6 +9,7 @@ from typing import Any, cast
 import pytest
 
 from kcli_protocol import api as wire
+from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.frames import decode_request_header, response_frame
 from kcli_protocol.ids import NodeId
@@ -22,7 +23,7 @@ from kcli_protocol.messages.create_topics import (
 )
 from kcli_protocol.messages.envelope import EnvelopeResponse
 from kcli_server.active_controller.controller import ActiveController
-from kcli_server.broker.membership.controller_channel import BROKER_HEARTBEAT, ENVELOPE, ControllerChannel
+from kcli_server.broker.membership.controller_channel import ControllerChannel
 from kcli_server.net.connection import ConnectionOptions
 from kcli_server.net.connection_limits import ConnectionLimits
 from kcli_server.net.connection_registry import ConnectionRegistry
@@ -34,7 +35,7 @@ from tests.sim.doors import SimClock
 from tests.sim.loop import simulate
 from tests.sim.network import MemoryNetwork
 
-API_VERSIONS, CREATE_TOPICS, CREATE_VERSION = 18, 19, 7
+CREATE_VERSION = 7
 LOCAL = ClientConnection("10.0.0.1", 1, "PLAINTEXT")
 
 
@@ -58,10 +59,14 @@ class World:
     def _answer(self, frame: memoryview) -> Any:
         header, at = decode_request_header(frame)
         wire.decode_request(header.api_key, header.version, frame, at)
-        if header.api_key == ENVELOPE:
+        if header.api_key == ApiKey.ENVELOPE:
             return self._create(header)
-        keys = [ApiVersion(API_VERSIONS, 0, 4), ApiVersion(ENVELOPE, 0, 0), ApiVersion(BROKER_HEARTBEAT, 0, 1)]
-        if header.api_key == BROKER_HEARTBEAT:
+        keys = [
+            ApiVersion(ApiKey.API_VERSIONS, 0, 4),
+            ApiVersion(ApiKey.ENVELOPE, 0, 0),
+            ApiVersion(ApiKey.BROKER_HEARTBEAT, 0, 1),
+        ]
+        if header.api_key == ApiKey.BROKER_HEARTBEAT:
             return self._beat(header)
         return self._frame(header, ApiVersionsResponse(0, keys))
 
@@ -73,8 +78,8 @@ class World:
         self.asked += 1
         await asyncio.sleep(self.create_s)
         inner = CreateTopicsResponse(topics=[CreatableTopicResult("t")])
-        body = wire.encode_response(CREATE_TOPICS, CREATE_VERSION, inner)
-        data = response_frame(0, wire.header_versions(CREATE_TOPICS, CREATE_VERSION)[1], body)
+        body = wire.encode_response(ApiKey.CREATE_TOPICS, CREATE_VERSION, inner)
+        data = response_frame(0, wire.header_versions(ApiKey.CREATE_TOPICS, CREATE_VERSION)[1], body)
         return self._frame(header, EnvelopeResponse(bytes(data)[4:]))
 
     def _frame(self, header: Any, response: Any) -> list[Any]:
@@ -84,7 +89,7 @@ class World:
     async def create(self, timeout_ms: int) -> ErrorCode:
         request = CreateTopicsRequest([CreatableTopic("t", 1, 1)], timeout_ms)
         answer = await self.channel.forward(
-            RequestContext(CREATE_VERSION, "c", LOCAL, False, {}), CREATE_TOPICS, request
+            RequestContext(CREATE_VERSION, "c", LOCAL, False, {}), ApiKey.CREATE_TOPICS, request
         )
         return ErrorCode(answer.topics[0].error_code)
 
@@ -107,7 +112,7 @@ def test_heartbeats_go_on_while_a_long_request_is_served_and_it_is_sent_once() -
     async def main() -> None:
         task = asyncio.create_task(world.create(timeout_ms=1000))
         for _ in range(6):
-            await world.channel.request(BROKER_HEARTBEAT, BrokerHeartbeatRequest(), timeout_ms=100)
+            await world.channel.request(ApiKey.BROKER_HEARTBEAT, BrokerHeartbeatRequest(), timeout_ms=100)
             await asyncio.sleep(3)
         assert not task.done()
         assert await task == ErrorCode.NONE
@@ -143,9 +148,9 @@ def test_a_controller_that_was_found_may_take_longer_than_one_is_looked_for() ->
 
     async def main() -> None:
         beat = BrokerHeartbeatRequest()
-        await world.channel.request(BROKER_HEARTBEAT, beat, timeout_ms=1000, answer_ms=10_000)
+        await world.channel.request(ApiKey.BROKER_HEARTBEAT, beat, timeout_ms=1000, answer_ms=10_000)
         with pytest.raises(Rejected):
-            await world.channel.request(BROKER_HEARTBEAT, beat, timeout_ms=1000)
+            await world.channel.request(ApiKey.BROKER_HEARTBEAT, beat, timeout_ms=1000)
 
     run(world, main)
 
@@ -174,7 +179,7 @@ def test_who_is_cancelled_while_the_controller_changes_does_not_try_on(turns: in
     world.leader.leader_peer = None
 
     async def main() -> None:
-        task = asyncio.create_task(world.channel.request(BROKER_HEARTBEAT, BrokerHeartbeatRequest()))
+        task = asyncio.create_task(world.channel.request(ApiKey.BROKER_HEARTBEAT, BrokerHeartbeatRequest()))
         await asyncio.sleep(0.01)
         world.channel.leader_changed()
         for _ in range(turns):

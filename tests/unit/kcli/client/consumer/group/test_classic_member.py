@@ -22,8 +22,8 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
 from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_assignment, encode_subscription
-from kcli.client.pipeline.api_versions import EARLIEST, LATEST
 from kcli.errors import Failure
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 SETTINGS = GroupSettings("g", reset="earliest")
 T0, T1 = ("t", 0), ("t", 1)

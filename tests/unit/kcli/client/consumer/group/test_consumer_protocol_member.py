@@ -14,7 +14,7 @@ from kcli.client.consumer.group.effects import (
 )
 from kcli.client.consumer.group.group_requests import MemberEpoch
 from kcli.client.consumer.group.group_settings import CONSUMER, GroupSettings
-from kcli.client.pipeline.api_versions import EARLIEST
+from kcli_protocol.special_timestamps import EARLIEST
 
 SETTINGS = GroupSettings("g", reset="earliest", protocol=CONSUMER)
 T0, T1, T2 = (("t", number) for number in range(3))

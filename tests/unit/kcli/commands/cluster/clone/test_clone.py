@@ -15,7 +15,6 @@ from kcli.client.connection import Connection
 from kcli.client.connection.properties import parse_addresses
 from kcli.client.model import ConfigResource, NewTopic
 from kcli.client.model.groups import CommittedOffset
-from kcli.client.model.offsets import EARLIEST
 from kcli.cluster import guard, membership, node_settings
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
@@ -27,6 +26,7 @@ from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE
 from kcli.records.serialization.decoder import record_decoder
 from kcli.records.serialization.framing import HEADERS, header_value, prefix
+from kcli_protocol.special_timestamps import EARLIEST
 from tests.support import clones
 from tests.support.broker import ROOT, Broker
 from tests.support.clients import produce
