@@ -71,6 +71,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^Balance: \d+ partitions to change",
             r"^Yes, broker 3 can be stopped",
             r"^Drain broker 3: \d+ partitions to change",
+            r"^Replication factor 2 for clicks: 8 partitions to change",
         ],
         "docs/guides/security.md": [
             r"^User:ann may READ TOPIC orders: ",

@@ -34,7 +34,7 @@ def test_no_more_is_asked_than_the_checks_need(world: World, tmp_path: Path) -> 
 
 
 def test_the_page_names_every_check_once() -> None:
-    table = (ROOT / "docs/guides/doctor.md").read_text().partition("| check |")[2].partition("\n\n")[0]
+    table = (ROOT / "docs/reference/doctor-checks.md").read_text().partition("| check |")[2].partition("\n\n")[0]
     assert [line.split("`")[1] for line in table.splitlines()[2:]] == [*CHECKS]
 
 
