@@ -8,6 +8,7 @@ from urllib.parse import unquote, urlsplit
 
 import pytest
 
+from kcli.cli import ALIASES
 from tests.support import mentions
 from tests.support.mentions import SOURCE_FOLDERS
 from tests.support.pages import PAGES, ROOT, anchors, code_blocks, links, quoted
@@ -24,7 +25,7 @@ EXAMPLES = re.compile(r"\b[A-Z]{4,}\b|brokers.count|describe_things|disks.js")
 
 # What the code cannot have: names of other programs, and names that it puts together while it runs.
 NOT_IN_THE_CODE = re.compile(
-    r"kafka_\w+|https?_proxy|no_proxy|TIMESTAMPTZ_NS|TLSV13_\w+|KafkaContainer.*|nextInt.*|Set\.copyOf"
+    r"kafka_\w+|https?_proxy|no_proxy|SSL_CERT_\w+|TIMESTAMPTZ_NS|TLSV13_\w+|KafkaContainer.*|nextInt.*|Set\.copyOf"
     r"|shouldClientThrottle|keySchema|\w+_"
 )
 
@@ -34,6 +35,11 @@ WITH_OTHER_NAMES = ("CHANGELOG.md", "upgrading.md", "metrics.md")
 # "`check_batch` in `records/batch_validation.py`", or with the module in brackets.
 NAME_IN_MODULE = re.compile(r"`(\w+)`\s+(?:in |of |\()\s*`([\w/]+\.py)`")
 CALL = re.compile(r"(\w+)\(")
+
+VARIABLE = re.compile(
+    r'"(_?(?:KCLI|XDG)_[A-Z_]+)"|environ(?:ment)?(?:\.get\(|\[)"([A-Z_]+)"|"([A-Z_]+)" in os\.environ'
+)
+SPECIAL_EXIT_CODE = re.compile(r"\bexits?\b.*\b[23]\b", re.IGNORECASE)
 
 
 def broken_links(page: Path) -> Iterator[str]:
@@ -161,6 +167,23 @@ def test_the_index_lists_every_page() -> None:
     indexes = [index, ROOT / "docs" / "reference" / "commands" / "README.md"]
     listed = {(page.parent / urlsplit(link).path).resolve() for page in indexes for link in links(page.read_text())}
     assert [page.name for page in PAGES if page != index and page.resolve() not in listed] == []
+
+
+def test_every_environment_variable_is_documented() -> None:
+    """Variables are found by kcli's prefix, and where the code looks up a literal name."""
+    source = "\n".join(text for path, text in mentions.sources().items() if not path.is_relative_to(ROOT / "tests"))
+    variables = {"".join(groups) for groups in VARIABLE.findall(source)}
+    page = (ROOT / "docs" / "reference" / "environment-variables.md").read_text()
+    assert {"KCLI_CONTEXT", "NO_COLOR", "XDG_STATE_HOME"} <= variables
+    assert variables - {text.partition("=")[0] for text in quoted(page)} == set()
+
+
+def test_every_special_exit_code_in_the_help_is_documented() -> None:
+    reference = ROOT / "docs" / "reference"
+    commands = {page.stem for page in reference.glob("commands/*.md") if SPECIAL_EXIT_CODE.search(page.read_text())}
+    documented = {text.split()[0] for text in quoted((reference / "exit-codes.md").read_text())}
+    assert {"lag", "perf"} <= commands
+    assert commands - {ALIASES.get(name, name) for name in documented} == set()
 
 
 def test_the_map_lists_every_package() -> None:

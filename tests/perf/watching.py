@@ -1,4 +1,4 @@
-"""python -m tests.perf.watching: what kcli monitor costs where a cluster is large (docs/guides/monitor.md).
+"""python -m tests.perf.watching: what kcli monitor costs where a cluster is large (docs/reference/monitor.md).
 
 Three nodes have TOPICS topics with PARTITIONS partitions each, and a group that reads each of them. Then the monitor
 runs for a while: how long its looks take, how much memory it needs, and what a day of its history takes on disk.

@@ -11,14 +11,14 @@ from kcli.command_line.help_page import HelpPage, Kind, OptionHelp, help_page, s
 
 GENERATED = "<!-- Generated from the help by `pytest tests/test_reference.py --rewrite`. -->"
 INDEX, COMMON_OPTIONS = "README.md", "common-options.md"
-INDEX_HEAD = f"""# All commands
+INDEX_HEAD = f"""# Command reference
 
-Commands are named like Kafka's scripts, without `kafka-` and `.sh`, and have the same options. Each page has what
-`kcli COMMAND --help-all` prints, for the command and its sub-commands. The options that choose the cluster are among
-the [common options]({COMMON_OPTIONS})."""
+Commands have the names of Kafka's scripts, without `kafka-` and `.sh`, and the same options. Each page shows the output
+of `kcli COMMAND --help-all` for a command and its subcommands. See also the [common options]({COMMON_OPTIONS}),
+[exit codes](../exit-codes.md) and [environment variables](../environment-variables.md)."""
 COMMON_OPTIONS_HEAD = """# Common options
 
-The page of each command names those of these options that it has."""
+Each command's page lists which of these options it supports."""
 
 
 def command_contexts() -> Iterator[tuple[str, click.Context]]:

@@ -3,7 +3,7 @@
 The first of these that names a cluster is used: --bootstrap-server, or bootstrap.servers among the given settings;
 --context; $KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT; the current context; localhost:9092. Settings on the command line
 override those of a context, and a login on the command line replaces the context's completely.
-docs/guides/connecting.md describes it for users.
+docs/reference/connections.md describes it for users.
 """
 
 import os

@@ -14,7 +14,8 @@ from kcli.commands.context import aligned
 from kcli_protocol.properties import parse_to_dict
 from tests.support.world import run
 
-PAGE = (Path(__file__).parents[4] / "docs/guides/connecting.md").read_text()
+DOCS = Path(__file__).parents[4] / "docs"
+PAGES = (DOCS / "guides/connecting.md").read_text() + (DOCS / "reference/connections.md").read_text()
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/context.schema.json").read_text())
 
 
@@ -44,7 +45,7 @@ def test_the_suggested_command_repairs_a_damaged_file(tmp_path: Path) -> None:
 
 
 def test_the_files_in_the_docs_are_valid() -> None:
-    files = re.findall(r"```properties\n(.*?)```", PAGE, re.DOTALL)
+    files = re.findall(r"```properties\n(.*?)```", PAGES, re.DOTALL)
     assert len(files) > 3
     assert not [
         found
