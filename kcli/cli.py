@@ -15,6 +15,7 @@ from kcli.command_line import confluent_scripts, guesses, kafka_scripts
 from kcli.command_line.conventions import ALIASES
 from kcli.command_line.kafka_scripts import command_name
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
+from kcli.printing import print_message, print_result
 from kcli.text import spelling
 
 if TYPE_CHECKING:
@@ -168,13 +169,13 @@ def _show_all_commands(ctx: click.Context, param: click.Parameter, value: bool) 
     if value:
         from kcli.command_line import help_text
 
-        click.echo(help_text.program_help(ctx, SECTIONS))
+        print_result(help_text.program_help(ctx, SECTIONS))
         ctx.exit()
 
 
 def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> None:
     if value:
-        click.echo(VERSION)
+        print_result(VERSION)
         ctx.exit()
 
 
@@ -207,13 +208,12 @@ def run(args: Sequence[str], obj: Any = None) -> int:
 
 def _run_and_explain(args: Sequence[str], obj: Any) -> int:
     from kcli.command_line import explain_refusals  # only with --explain
-    from kcli.command_line.printing import print_safely
 
     command = command_name(next((word for word in args if not word.startswith("-")), ""))
     with explain_refusals.collect_refusals(ALIASES.get(command, command).partition(" ")[0]) as refusals:
         code = _run_and_report(args, obj)
     for line in refusals.lines(failed=code != SUCCESS):
-        print_safely(line, err=True)
+        print_message(line)
     return code
 
 
@@ -225,7 +225,7 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
     except Failure as failure:
         return _report(failure, debug)
     except NO_COMMAND as error:
-        click.echo(error.format_message(), err=True)
+        print_message(error.format_message())
         return FAILED
     except click.UsageError as error:
         path = error.ctx.command_path if error.ctx else "kcli"
@@ -330,7 +330,7 @@ def _invoke(args: list[str], obj: Any) -> int:
         # Only a shell's completion needs this.
         from kcli.command_line import completion
 
-        click.echo(completion.answer_shell(cli, obj))
+        print_result(completion.answer_shell(cli, obj))
         return SUCCESS
     try:
         with cli.make_context("kcli", args, obj=obj) as context:
@@ -349,18 +349,17 @@ def _report(failure: Failure, debug: bool) -> int:
         import traceback  # not for every start
 
         traceback.print_exception(failure)
-    from kcli.command_line.printing import fit_notice, print_safely
     from kcli.command_line.suggestions import failure_streams
 
     out, err = failure_streams(failure)
     try:
         if out:
-            print_safely(out)
+            print_result(out)
     except OSError as error:  # standard output is full or closed
         _discard_output()
-        print_safely(f"{out}\nCannot write: {error.strerror}", err=True)
+        print_message(f"{out}\nCannot write: {error.strerror}")
     if err:
-        print_safely(err if kafka_scripts.is_script_call() else fit_notice(err), err=True)
+        print_message(err)
     advice = failure.advice
     if isinstance(failure, Refused) and failure.name.endswith(AUTHORIZATION_FAILED) and request_trace.tracer is None:
         advice = advice or "--explain says which ACL is missing."
@@ -369,7 +368,7 @@ def _report(failure: Failure, debug: bool) -> int:
 
         advice = default_cluster.bootstrap_advice(failure.message) or advice
     if advice:
-        print_safely(fit_notice(advice), err=True)
+        print_message(advice)
     return failure.exit_code or FAILED
 
 

@@ -39,9 +39,9 @@ from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.node_settings import NodeAddresses
 from kcli.cluster.recording import Recording
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
 from kcli.groups import waiting
+from kcli.printing import print_message
 
 if TYPE_CHECKING:
     from kcli.manifests.initial_manifest import InitialManifest
@@ -198,7 +198,7 @@ class Cluster:
         fault = Fault(self._cluster, request, **options)
         # A warning would fail the tests of those who turn warnings into errors.
         if notice := untrue_error_notice(fault.rule, "for_real=True"):
-            print_safely(notice, err=True)
+            print_message(notice)
         return fault
 
     @fails_at_caller

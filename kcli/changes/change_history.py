@@ -12,8 +12,8 @@ import click
 from kcli.changes.journal import UNDO, ChangeEntry, Entry, EntryType, Journal, entry_data
 from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN
 from kcli.command_line import conventions, options, suggestions
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli.report import Report
 
 NOTHING_CHANGED = f"{conventions.NOTHING_CHANGED}\n"
@@ -204,8 +204,8 @@ def explain_undone(
 
     command  the words that undo an entry, without its id
     """
-    print_safely(f"The last change was undone already:\n  {line_of(undo)}", err=True)
-    print_safely(f"To restore it: {suggestions.suggest_command(*command, undo.id)}", err=True)
+    print_message(f"The last change was undone already:\n  {line_of(undo)}")
+    print_message(f"To restore it: {suggestions.suggest_command(*command, undo.id)}")
     if earlier is not None:
-        print_safely(f"The change before it:\n  {line_of(earlier)}", err=True)
-        print_safely(f"To undo that, too: {suggestions.suggest_command(*command, earlier.id)}", err=True)
+        print_message(f"The change before it:\n  {line_of(earlier)}")
+        print_message(f"To undo that, too: {suggestions.suggest_command(*command, earlier.id)}")

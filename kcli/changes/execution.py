@@ -15,8 +15,8 @@ from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, repl
 from kcli.client.transport import request_trace
 from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused, few_of
+from kcli.printing import print_message
 
 # How long reads may try to settle a request without a clear answer, which may still be on its way.
 SETTLE_S = 2.0
@@ -75,9 +75,9 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Error
         resources.entry = recorder.entry
     if overwritten := [key for key in _changed_keys(change, current) if key in delivery.possibly_made]:
         names = _names(resources, overwritten)
-        print_safely(f"Somebody else had changed {names} a moment ago. This command has replaced that.", err=True)
+        print_message(f"Somebody else had changed {names} a moment ago. This command has replaced that.")
     if resources.journal and change.action and not recorder.entry and delivery.possibly_made - former.keys():
-        print_safely("The former values could not be read, so this change cannot be undone.", err=True)
+        print_message("The former values could not be read, so this change cannot be undone.")
     return {**skipped, **delivery.results()}
 
 
@@ -196,7 +196,7 @@ class Delivery(Generic[Key, Value]):
     def results(self) -> Errors[Key]:
         """The error for each key. Raises Failure: that of all requests, or the cluster does not show the result."""
         if self.outcome == UNKNOWN:
-            print_safely(UNKNOWN_NOTE, err=True)
+            print_message(UNKNOWN_NOTE)
         if self._failure is not None and self.outcome != DONE:
             raise self._failure
         if self._not_shown:

@@ -14,12 +14,11 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
-import click
-
 from kcli import guard
 from kcli.changes.outcomes import DONE
 from kcli.errors import Failure, Setup
 from kcli.files import atomic_writes, documents, user_folders
+from kcli.printing import print_message
 
 SUFFIX = ".json"
 STAMP_LENGTH = len("20260131-120000")
@@ -139,10 +138,10 @@ class Journal(Generic[EntryType]):
         except OSError as error:
             self._warn(error)
         except Setup as no_folder:  # a container without a home and with a read-only /tmp
-            click.echo(f"The journal cannot be written. {no_folder.message}.", err=True)
+            print_message(f"The journal cannot be written. {no_folder.message}.")
         else:
             return entry
-        click.echo("So this change cannot be undone by kcli.", err=True)
+        print_message("So this change cannot be undone by kcli.")
         return None
 
     def complete(self, entry: str, **rest: object) -> None:
@@ -154,7 +153,7 @@ class Journal(Generic[EntryType]):
         except FileNotFoundError:
             return  # another call has repeated the change meanwhile, and replaced its entry
         except ValueError:
-            click.echo(f"{self._path(entry)} is corrupt, so its outcome cannot be recorded.", err=True)
+            print_message(f"{self._path(entry)} is corrupt, so its outcome cannot be recorded.")
         except OSError as error:
             self._warn(error)
 
@@ -270,7 +269,7 @@ class Journal(Generic[EntryType]):
         raise OSError(0, "there are too many entries of this second")
 
     def _warn(self, error: OSError) -> None:
-        click.echo(f"The journal in {self.folder} cannot be written: {error.strerror}.", err=True)
+        print_message(f"The journal in {self.folder} cannot be written: {error.strerror}.")
 
 
 def _folder(tool: str) -> str:

@@ -9,8 +9,8 @@ from kcli.changes.journal import UNDO, ChangeEntry
 from kcli.changes.outcomes import DONE, UNKNOWN
 from kcli.changes.resources import Key, Resources, TopicIds, Value, replaced_topics
 from kcli.client.model import ZERO_ID
-from kcli.command_line.printing import print_safely
 from kcli.errors import Refused, few_of
+from kcli.printing import print_message
 
 
 class Undo(NamedTuple, Generic[Key, Value]):
@@ -30,7 +30,7 @@ def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry) -> Undo[Key,
     at_former = {key for key, value in current.items() if resources.matches(key, value, former[key])}
     at_new = {key for key, value in current.items() if key in new and resources.matches(key, value, new[key])}
     if later := [resources.name(key) for key in current if key in new and key not in at_former and key not in at_new]:
-        print_safely(_later_change(later, entry.id), err=True)
+        print_message(_later_change(later, entry.id))
     if resources.journal is not None and restored:
         if entry.outcome == UNKNOWN and at_new == restored.keys() and at_former != at_new:
             resources.journal.complete(entry.id, outcome=DONE)
@@ -53,7 +53,7 @@ def _check_topics(
 def warn_of_unchecked_topics(names: list[str], entry: str) -> None:
     """Entries of earlier releases have no topic ids, and brokers before Kafka 2.8 report none."""
     subject = f"topic {names[0]} was" if len(names) == 1 else f"the topics {few_of(names)} were"
-    print_safely(f"Without topic ids, kcli cannot check whether {subject} replaced after {entry}.", err=True)
+    print_message(f"Without topic ids, kcli cannot check whether {subject} replaced after {entry}.")
 
 
 def _later_change(names: list[str], entry: str) -> str:

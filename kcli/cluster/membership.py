@@ -8,8 +8,6 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-import click
-
 from kcli.client.connection import properties
 from kcli.client.model import DirectoryMeta, LocalNode, ScramCredential
 from kcli.cluster import availability, node_settings
@@ -22,6 +20,7 @@ from kcli.cluster.node_settings import NodeAddresses
 from kcli.cluster.nodes import PortTaken, dir_option, read_node
 from kcli.cluster.security_settings import ADMIN, NODE, USER, client_properties, node_security, registry_properties
 from kcli.errors import Failure, Refused, Unreachable
+from kcli.printing import print_message
 from kcli.text.units import count_of
 from kcli_protocol.properties import format_properties
 
@@ -235,7 +234,7 @@ def warn_unknown_settings(settings: Mapping[str, str]) -> None:
     from kcli.server_files import unknown_node_settings
 
     for line in unknown_node_settings(settings):
-        click.echo(line, err=True)
+        print_message(line)
 
 
 def _create_nodes(

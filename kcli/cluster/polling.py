@@ -5,9 +5,9 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, Refused, Unreachable
+from kcli.printing import print_message
 
 V = TypeVar("V")
 
@@ -43,7 +43,7 @@ def poll(check: Callable[[], V], problem: str, timeout_s: float, advice: str) ->
                 if progress.is_due():
                     progress.show(f"{problem}: {error}")
             if blocks_loop and pause_s == FIRST_POLL_S:
-                print_safely(BLOCKED_LOOP, err=True)
+                print_message(BLOCKED_LOOP)
             time.sleep(pause_s)
             pause_s = min(2 * pause_s, LONGEST_POLL_S)
 

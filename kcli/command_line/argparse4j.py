@@ -24,6 +24,7 @@ from kcli.command_line import jopt_simple, options
 from kcli.command_line.jopt_simple import Given, UnknownWord
 from kcli.command_line.options import Body, Decorator
 from kcli.errors import Failure, Setup, Usage
+from kcli.printing import print_message
 from kcli.text import spelling
 
 FILE_PREFIX = "@"
@@ -140,7 +141,7 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         matches = sorted(name for name in candidates if typed and name.startswith(typed))
         if len(matches) == 1:
             if typed in self.misleading:
-                click.echo(self.misleading[typed], err=True)
+                print_message(self.misleading[typed])
             return matches[0]
         if matches:
             raise Usage(f"ambiguous command: {typed} could match {', '.join(matches)}")
@@ -187,7 +188,7 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
             if config is not None and typed.command_config is not None:
                 raise Usage(f"--{old_config} and --command-config cannot be specified together.")
             if config is not None:
-                options.print_notice(options.deprecation_notice(str(old_config), "command-config"))
+                print_message(options.deprecation_notice(str(old_config), "command-config"), on_stdout=True)
             typed = typed.with_options_of_group(config)
             controllers = typed.bootstrap_controller is not None
             if optional and typed.address is None:
@@ -272,7 +273,7 @@ def check_config(given: Given, old: str) -> None:
     if given.has(old) and given.has("command-config"):
         raise Usage(f"Options --{old} and --command-config are mutually exclusive.")
     if given.has(old):
-        click.echo(options.deprecation_notice(old, "command-config"))
+        given.print_deprecation(options.deprecation_notice(old, "command-config"))
 
 
 def _spelled(option: click.Option) -> str:

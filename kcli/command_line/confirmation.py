@@ -15,9 +15,9 @@ from kcli.client.admin import Admin
 from kcli.command_line import cluster_names, prompts, protection
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.command_line.options import output_format, print_notice
-from kcli.command_line.printing import fit_notice, print_safely
+from kcli.command_line.options import output_format
 from kcli.errors import Failure, Setup
+from kcli.printing import format_message, print_message
 
 # Longer plans are cut to so many lines.
 MAX_SHOWN = 40
@@ -62,7 +62,7 @@ def show_plan(lines: Sequence[str], *, is_whole: bool = False) -> None:
     if len(lines) > MAX_SHOWN and not is_whole:
         lines = [*lines[: MAX_SHOWN - 2], f"and {len(lines) - MAX_SHOWN + 1} more", lines[-1]]
     for line in lines:
-        print_safely(fit_notice(line), err=True)
+        print_message(line)
 
 
 def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
@@ -107,7 +107,7 @@ def ask(question: str, *, where: str | None = None, subject: Subject | None = No
 
     def read_answer() -> bool:
         with prompts.on_terminal():
-            wrapped = fit_notice(f"{text} [y/N]:")
+            wrapped = format_message(f"{text} [y/N]:")
             return click.confirm(wrapped, prompt_suffix=" ", show_default=False, err=err or not sys.stdout.isatty())
 
     return _await_answer(read_answer, subject, where)
@@ -120,18 +120,18 @@ def ask_as_kafka(question: str) -> bool:
     """
     _refuse_read_only(None)
     if not sys.stdin.isatty():
-        print_notice(question)
+        print_message(question, on_stdout=True)
         raise Failure("This has to be confirmed at a terminal", "Say --force if that is meant.")
 
     def read_answer() -> bool:
         if is_script_call():
-            print_notice(question)
+            print_message(question, on_stdout=True)
         else:
             with prompts.on_terminal():
-                print_safely(f"At {cluster_names.current()}:", err=True)
-                print_notice(question)
+                print_message(f"At {cluster_names.current()}:")
+                print_message(question, on_stdout=True)
                 if output_format() == "text" and not sys.stdout.isatty():
-                    print_safely(question, err=True)
+                    print_message(question)
         return sys.stdin.readline().strip().lower() == "y"
 
     return _await_answer(read_answer, None, None)

@@ -21,6 +21,7 @@ from kcli.command_line import cluster_names, protection, waiting
 from kcli.command_line.jopt_simple import CONTEXT, LONG
 from kcli.command_line.suggestions import CLUSTER_OPTIONS, cluster_options
 from kcli.errors import Failure, Setup
+from kcli.printing import print_message
 
 Body = Callable[..., Any]
 Decorator = Callable[[Body], Body]
@@ -234,6 +235,6 @@ def check_settings(settings: Iterable[str], *, has_address: bool) -> None:
             )
     for setting in unknown[:MAX_SHOWN_SETTINGS]:
         suggestion = f". Did you mean {setting.suggestion}?" if setting.suggestion else ""
-        click.echo(f"The client does not know the setting '{setting.name}'; it is ignored{suggestion}", err=True)
+        print_message(f"The client does not know the setting '{setting.name}'; it is ignored{suggestion}")
     if unknown[MAX_SHOWN_SETTINGS:]:
-        click.echo(f"Nor does it know {len(unknown) - MAX_SHOWN_SETTINGS} others", err=True)
+        print_message(f"Nor does it know {len(unknown) - MAX_SHOWN_SETTINGS} others")

@@ -18,9 +18,9 @@ from kcli import KAFKA_VERSION
 from kcli.client.connection import contexts, properties
 from kcli.command_line import conventions, suggestions
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.command_line.printing import table_layout
 from kcli.command_line.seconds import Seconds
 from kcli.errors import Failure, Setup, Usage
+from kcli.printing import print_message, print_result, table_layout
 from kcli.text import spelling
 
 if TYPE_CHECKING:
@@ -91,6 +91,13 @@ class Given:
     def names(self) -> tuple[str, ...]:
         """The options that were given, in the order in which they were first typed."""
         return tuple(self._values)
+
+    def print_deprecation(self, text: str) -> None:
+        """Print Kafka's line about an old option: on standard output as Kafka does, unless the line asks for data."""
+        if self.values("output")[-1:] in ([], ["text"]):
+            print_result(text)
+        else:
+            print_message(text)
 
     def need(self, *names: str) -> None:
         """Raise Usage for the first of `names` that was not given."""
@@ -315,7 +322,7 @@ class KafkaCommand(click.Command):
                 given.add(long_name(previous), token)
                 normalized.append(f"--{long_name(previous)}={token}")
             elif self.ignores_pairs and "=" in token:
-                click.echo(f"'{properties.hide_secrets(token)}' is ignored. {PAIR_ADVICE}", err=True)
+                print_message(f"'{properties.hide_secrets(token)}' is ignored. {PAIR_ADVICE}")
             else:
                 words.append(token)
         if words and not any(isinstance(param, click.Argument) for param in self.params):
@@ -551,7 +558,7 @@ def _wait_option() -> click.Option:
 def _version_option(version: str) -> click.Option:
     def show(ctx: click.Context, param: click.Parameter, value: bool) -> None:
         if value and not ctx.resilient_parsing:
-            click.echo(version)
+            print_result(version)
             ctx.exit()
 
     return click.Option(
@@ -567,7 +574,7 @@ def _version_option(version: str) -> click.Option:
 def _help_all_option() -> click.Option:
     def show(ctx: click.Context, param: click.Parameter, value: bool) -> None:
         if value and not ctx.resilient_parsing:
-            click.echo(_help_text(ctx, complete=True))
+            print_result(_help_text(ctx, complete=True))
             ctx.exit()
 
     help_text = "Describe all options and exit."

@@ -12,6 +12,7 @@ from itertools import dropwhile
 
 from kcli.command_line import confluent_scripts
 from kcli.errors import Usage
+from kcli.printing import message_wrapping
 
 # The commands that do what a script of Kafka 4.4.0 does. Not `jmx`, which supports only kcli's nodes.
 TOOLS = (
@@ -148,7 +149,8 @@ def running(args: Sequence[str]) -> Iterator[None]:
     name = line[0].rpartition("/")[2] if line else ""
     _script_line = line if name.startswith("kafka-") or name.endswith(".sh") else ()
     try:
-        yield
+        with message_wrapping(not _script_line):
+            yield
     finally:
         _script_line = outer_line
 

@@ -1,24 +1,9 @@
 """Notices on standard error, while records are written to standard output."""
 
-import sys
-from errno import EIO, EPIPE
-
-import click
-
 from kcli.client.pipeline.nonblocking_output import NonblockingOutput
-from kcli.command_line.printing import fit_notice
+from kcli.printing import format_message
 
 STDERR = 2
-
-
-def warn(text: str) -> None:
-    try:
-        sys.stdout.flush()
-        click.echo(fit_notice(text), err=True)
-    except OSError as error:
-        # These errors mean that the terminal was closed.
-        if error.errno not in (EIO, EPIPE):
-            raise
 
 
 class PendingNotices:
@@ -29,7 +14,7 @@ class PendingNotices:
         self._pending = b""
 
     def warn(self, text: str) -> None:
-        self._pending += f"{fit_notice(text)}\n".encode()
+        self._pending += f"{format_message(text)}\n".encode()
         self.write_pending(0)
 
     def write_pending(self, wait_ms: float) -> bool:

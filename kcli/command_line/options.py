@@ -45,8 +45,8 @@ from kcli.command_line.jopt_simple import (
     ToolWithSubcommands,
     long_name,
 )
-from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import FAILED, SUCCESS, Setup
+from kcli.printing import print_message, print_result
 from kcli.report import Report, printable_json
 
 if TYPE_CHECKING:
@@ -79,7 +79,6 @@ __all__ = [
     "open_admin",
     "output",
     "output_format",
-    "print_notice",
     "run_for_report",
     "setting_names",
     "shows_terminal_view",
@@ -114,16 +113,16 @@ def output(body: Callable[..., Report]) -> Body:
             # Only dry runs need this.
             from kcli.command_line import dry_runs
 
-            print_safely(dry_runs.with_closing(report.text), nl=False)
+            print_result(dry_runs.with_closing(report.text), nl=False)
         elif output == "text":
-            print_safely(report.text, nl=False, alarms=report.alarms)
+            print_result(report.text, nl=False, alarms=report.alarms)
         else:
             text = _serialize(report.data, output)
-            click.echo(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)
+            print_result(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)
         for failure in report.failures:
-            print_safely(failure, err=True)
+            print_message(failure)
         if report.advice:
-            print_safely(fit_notice(report.advice), err=True)
+            print_message(report.advice)
         return report.exit_code or (FAILED if report.failures or report.failed else SUCCESS)
 
     choice = click.Choice(["text", "json", "yaml"])
@@ -204,7 +203,7 @@ def deprecation_notice(old: str, new: str) -> str:
 
 def warn_of_ignored_settings(client: str, settings: Iterable[str]) -> None:
     for name in settings:
-        click.echo(f"The {client} does not know the setting '{name}'; it is ignored", err=True)
+        print_message(f"The {client} does not know the setting '{name}'; it is ignored")
 
 
 def now_ms() -> int:
@@ -227,14 +226,8 @@ def check_timestamp(
     if doubt := doubtful_text(text, offset_option):
         if changes:
             raise Setup(doubt.message, doubt.advice)
-        click.echo(fit_notice(f"Warning: {doubt.message} {doubt.advice}"), err=True)
+        print_message(f"Warning: {doubt.message} {doubt.advice}")
         return
     utc_offset_min = 0 if moment.has_zone else time.localtime(moment.ms / 1000).tm_gmtoff // 60
     for line in timestamp_notes(text, moment, now_ms(), utc_offset_min):
-        click.echo(fit_notice(line), err=True)
-
-
-def print_notice(text: str) -> None:
-    """Print a line before the result: on standard output as Kafka does, on standard error if the output is JSON."""
-    context = click.get_current_context(silent=True)
-    print_safely(text, err=context is not None and context.params.get("output", "text") != "text")
+        print_message(line)

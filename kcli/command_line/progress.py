@@ -6,13 +6,9 @@ import time
 from collections.abc import Callable
 from typing import Self
 
-import click
-
-from kcli.command_line.notices import warn
+from kcli.printing import USUAL_COLUMNS, clear_progress, show_progress
 
 INTERVAL_S = 0.2
-DEFAULT_COLUMNS = 80
-CLEAR_LINE = "\r\x1b[K"
 
 
 class ProgressLine:
@@ -26,7 +22,6 @@ class ProgressLine:
         self.is_terminal = sys.stderr.isatty()
         self._clock = clock
         self._due_s = 0.0
-        self._is_shown = False
         self._waiting_text = ""
 
     def __enter__(self) -> Self:
@@ -42,8 +37,8 @@ class ProgressLine:
     def show(self, text: str) -> None:
         """Replace the line by as much of this text as fits."""
         if self.is_terminal:
-            self._due_s, self._is_shown = self._clock() + INTERVAL_S, True
-            write_stderr(CLEAR_LINE + text[: line_width()])
+            self._due_s = self._clock() + INTERVAL_S
+            show_progress(text[: line_width()])
 
     def describe(self, text: str) -> None:
         """Set what the command waits for. The next `tick` shows it."""
@@ -55,15 +50,8 @@ class ProgressLine:
             self._waiting_text += "."
             self.show(self._waiting_text)
 
-    def notice(self, text: str) -> None:
-        """Print a line that stays, in place of this one."""
-        self.clear()
-        warn(text)
-
     def clear(self) -> None:
-        if self._is_shown:
-            self._is_shown = False
-            write_stderr(CLEAR_LINE)
+        clear_progress()
 
 
 def line_width() -> int:
@@ -72,17 +60,4 @@ def line_width() -> int:
         columns = os.get_terminal_size(sys.stderr.fileno()).columns
     except (OSError, ValueError):
         columns = 0
-    return (columns or DEFAULT_COLUMNS) - 1
-
-
-def print_message(line: str) -> None:
-    """Print a line on standard error, in place of any progress line."""
-    write_stderr(f"{CLEAR_LINE}{line}\n" if sys.stderr.isatty() else f"{line}\n")
-
-
-def write_stderr(text: str) -> None:
-    """Write to standard error. If its reader has gone, the command continues without messages."""
-    try:
-        click.echo(text, nl=False, err=True)
-    except OSError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
+    return (columns or USUAL_COLUMNS) - 1

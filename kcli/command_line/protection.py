@@ -22,6 +22,7 @@ from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.command_line.jopt_simple import DRY_RUN, YES
 from kcli.errors import Unreachable
 from kcli.guard import ChangeRefused
+from kcli.printing import print_message
 
 if TYPE_CHECKING:
     from kcli.client.connection.marks import Mark
@@ -165,7 +166,7 @@ def _ask_for_name(context: str) -> bool:
     if not prompts.can_prompt():
         raise ChangeRefused(f"{protected} To change it without a terminal, add --yes.")
     with prompts.on_terminal():
-        click.echo(f"{protected} To change it, type the name of the context: ", nl=False, err=True)
+        print_message(f"{protected} To change it, type the name of the context: ", nl=False)
     answer = sys.stdin.readline().strip()
     prompts.record_answer()
     return answer == context.strip()

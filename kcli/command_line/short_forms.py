@@ -9,6 +9,7 @@ import click
 from kcli.command_line import conventions, guesses
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import Usage
+from kcli.printing import print_message
 from kcli.text import quantities, spelling
 
 # As in kcat: -p0 -o-5 -K:
@@ -56,7 +57,7 @@ def long_form(
     if spelled not in old_spellings:
         return None
     current = old_spellings[spelled]
-    click.echo(f"{spelled} is {current} now." if current else f"{spelled} is no longer needed.", err=True)
+    print_message(f"{spelled} is {current} now." if current else f"{spelled} is no longer needed.")
     return [f"{current}{equals}{value}"] if current else []
 
 

@@ -5,6 +5,7 @@ from click.shell_completion import ZshComplete
 
 from kcli.command_line import kafka_scripts, options
 from kcli.errors import Usage
+from kcli.printing import print_result
 
 SHELLS = ("bash", "zsh", "fish")
 EXAMPLES = """
@@ -82,7 +83,7 @@ def command(shell: str) -> None:
         raise Usage(f"kcli has no completion for '{shell}'", f"Choose from {', '.join(SHELLS)}.")
     program = click.get_current_context().find_root().command
     zsh_script = ZSH_BEGIN + ZshComplete(program, {}, "kcli", "_KCLI_COMPLETE").source()
-    click.echo({"bash": BASH_SCRIPT, "zsh": zsh_script, "fish": FISH_SCRIPT}[shell])
+    print_result({"bash": BASH_SCRIPT, "zsh": zsh_script, "fish": FISH_SCRIPT}[shell])
     before = "--command " if shell == "fish" else ""
     scripts = (f"{before}{name}{suffix}" for name in kafka_scripts.SCRIPTS for suffix in (".sh", ""))
-    click.echo(f"{COMPLETE_SCRIPTS[shell]} {' '.join(scripts)}")
+    print_result(f"{COMPLETE_SCRIPTS[shell]} {' '.join(scripts)}")

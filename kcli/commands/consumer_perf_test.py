@@ -26,6 +26,7 @@ from kcli.perf.kafka_metrics import consumer_metrics
 from kcli.perf.limits import Limits, with_checks
 from kcli.perf.model import StatsWindow
 from kcli.perf.perf_consumers import ConsumerOptions
+from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 CLIENT_ID = "perf-consumer-client"
@@ -101,17 +102,17 @@ def command(request: ConsumerPerfRequest) -> Report:
     options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))
     unused = sorted(GROUP_MEMBER_SETTINGS & connection.settings.keys()) if task.group is None else []
     if unused:
-        click.echo(f"Ignored, since without --group there is no group: {', '.join(unused)}", err=True)
+        print_message(f"Ignored, since without --group there is no group: {', '.join(unused)}")
     text = options.output_format() == "text"
     if text and not request.shared.hide_header:
-        click.echo(render.DETAILED_HEADER if request.shared.show_detailed_stats else render.HEADER)
-    bar = progress.ProgressBar(records, options.print_notice, task.duration_ms)
+        print_result(render.DETAILED_HEADER if request.shared.show_detailed_stats else render.HEADER)
+    bar = progress.ProgressBar(records, task.duration_ms)
 
     def print_interval(window: StatsWindow, count: int, size: int, joined_ms: int) -> None:
         if request.shared.show_detailed_stats and text:
             bar.clear()
             now = format_local_time(options.now_ms(), request.shared.date_format)
-            click.echo(f"{now}, {render.consumed_since(size, count, window, joined_ms)}")
+            print_result(f"{now}, {render.consumed_since(size, count, window, joined_ms)}")
 
     with stop_on_signals():
         run = consumer_run.ConsumerRun(
@@ -167,7 +168,7 @@ def _connection(request: ConsumerPerfRequest) -> Connection:
     connection = perf_consumers.connect_to(request.shared)
     for name, option in OVERRIDDEN.items():
         if name in connection.settings:
-            click.echo(f"The setting '{name}' is ignored: {option} decides", err=True)
+            print_message(f"The setting '{name}' is ignored: {option} decides")
     settings = {"client.id": CLIENT_ID} | dict(connection.settings)
     settings["auto.offset.reset"] = "latest" if request.from_latest else "earliest"
     settings["max.partition.fetch.bytes"] = str(

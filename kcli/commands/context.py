@@ -9,8 +9,8 @@ from kcli.client.connection import contexts, marks, registry_settings, target
 from kcli.client.connection.contexts import Contexts
 from kcli.client.connection.properties import parse_addresses
 from kcli.command_line import options, protection
-from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.errors import Failure, Usage
+from kcli.printing import print_message, terminal_columns
 from kcli.report import Report
 from kcli.text import shell_commands
 from kcli.text.tables import table_lines
@@ -122,7 +122,7 @@ def _source_settings(
     if command_config is not None:
         given["command-config"] = os.path.abspath(os.path.expanduser(command_config))
         if not os.path.exists(given["command-config"]):
-            print_safely(f"There is no file {given['command-config']} yet.", err=True)
+            print_message(f"There is no file {given['command-config']} yet.")
     if schema_registry is not None:
         given["schema-registry"] = _registry_address(schema_registry.strip())
     return given
@@ -224,7 +224,7 @@ def _save(known: Contexts, name: str) -> Report:
     is_current = name == known.current
     shell = next((variable for variable in (contexts.ADDRESS, contexts.CHOSEN) if os.environ.get(variable)), None)
     if is_current and shell:
-        print_safely(f"{shell} is set in this shell, and takes precedence over the current context.", err=True)
+        print_message(f"{shell} is set in this shell, and takes precedence over the current context.")
     place = ", ".join(known.named[name][key] for key in SHOWN_KEYS if key in known.named[name])
     word = "the current one." if is_current else f"not the current one: {shell_commands.line(('context', 'use', name))}"
     return Report(f"Context {name} is {place}. It is {word}\n", {"current": known.current})

@@ -15,6 +15,7 @@ from kcli.logs import content_formats, index_dumps, indexes, segment_json, segme
 from kcli.logs.batches import read_batches
 from kcli.logs.index_dumps import AddLine, IndexFindings
 from kcli.logs.open_files import open_file
+from kcli.printing import print_message
 from kcli.text import quantities
 
 EXAMPLES = """
@@ -125,9 +126,10 @@ def command(files: str, output: str, request: DumpRequest) -> int:
             failed |= not _dump(path, request, findings, add_line)
     finally:
         sys.stdout.buffer.flush()
-    _warn(*findings.lines())
+    for line in findings.lines():
+        print_message(line)
     if any(_extension(path) not in EXTENSIONS for path in _paths(files)):
-        _warn(f"Only {KINDS} files can be dumped.")
+        print_message(f"Only {KINDS} files can be dumped.")
     return FAILED if failed or findings.of_indexes else SUCCESS
 
 
@@ -144,12 +146,6 @@ def _print_json(line: str, data: Mapping[str, Any]) -> None:
 
 def _write(data: bytes) -> None:
     sys.stdout.buffer.write(data)
-
-
-def _warn(*lines: str) -> None:
-    sys.stdout.buffer.flush()
-    for line in lines:
-        click.echo(line, err=True)
 
 
 def _paths(files: str) -> list[str]:
@@ -183,10 +179,10 @@ def _dump(path: str, request: DumpRequest, findings: IndexFindings, add_line: Ad
             try:
                 index_dumps.dump_producer_snapshot(path, add_line)
             except indexes.CorruptIndex as error:
-                _warn(str(error), f"{path} is damaged. A broker creates a new one from the log when it starts.")
+                print_message(f"{error}\n{path} is damaged. A broker creates a new one from the log when it starts.")
                 return False
         case _:
-            _warn(f"Ignoring unknown file {path}")
+            print_message(f"Ignoring unknown file {path}")
     return True
 
 
@@ -216,7 +212,7 @@ def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line
     if position < end and limit == ALL_BYTES:
         problem = f"Found {end - position} invalid bytes at the end of {name}"
         if add_line is _print_json:
-            _warn(problem)
+            print_message(problem)
         add_line(problem, {})
 
 

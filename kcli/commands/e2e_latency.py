@@ -17,6 +17,7 @@ from kcli.perf import create_topic, disk_check, json_results, limit_options, pro
 from kcli.perf.disk_use import Writing
 from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
 from kcli.perf.limits import Limits, with_checks
+from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 REPORT_INTERVAL = 1000  # records
@@ -62,7 +63,10 @@ class Tool(options.Tool):
                 f"Invalid number of arguments. Expected {len(NAMES) - 1} or {len(NAMES)} positional arguments, but got "
                 f"{len(words)}. Usage: {' '.join(NAMES[:-1])} [optional] {NAMES[-1]}"
             )
-        click.echo(POSITIONAL, err="json" in rest)
+        if "json" in rest:
+            print_message(POSITIONAL)
+        else:
+            print_result(POSITIONAL)
         return [part for name, word in zip(NAMES, words, strict=False) for part in (f"--{name}", word)] + rest
 
 
@@ -132,11 +136,11 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
     )
     text = options.output_format() == "text"
 
-    bar = progress.ProgressBar(num_records, options.print_notice)
+    bar = progress.ProgressBar(num_records)
 
     def print_latency(index: int, latency_ns: int) -> None:
         if text and index % REPORT_INTERVAL == 0:
-            click.echo(f"{index}\t{render.plain_double(latency_ns / 1000.0 / 1000.0)}")
+            print_result(f"{index}\t{render.plain_double(latency_ns / 1000.0 / 1000.0)}")
 
     connection = connection._replace(settings=settings)
     guard.approve_change(connection)
@@ -145,7 +149,7 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
         f"= {REPLICAS}"
     )
     create_topic.create_if_missing(
-        connection, NewTopic(topic, PARTITIONS, REPLICAS), lambda: options.print_notice(message)
+        connection, NewTopic(topic, PARTITIONS, REPLICAS), lambda: print_message(message, on_stdout=True)
     )
     # Record by record, a run that its time ends writes too slowly to be announced.
     if limits.duration is None:

@@ -9,6 +9,7 @@ from kcli.client.model.offsets import LogPosition
 from kcli.command_line import options, unknown
 from kcli.command_line.options import Given
 from kcli.errors import Failure, Refused, Setup, Usage, few_of
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.spelling import did_you_mean
@@ -109,7 +110,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
         f"{key[0]}-{key[1]}" for key, answer in answers.items() if isinstance(answer, LogPosition) and answer.offset < 0
     ]
     if without_record and position.ms >= 0:
-        click.echo(f"These partitions have no record from that time or later: {few_of(without_record)}", err=True)
+        print_message(f"These partitions have no record from that time or later: {few_of(without_record)}")
     rows = [
         (key, answer)
         for key in plan.sort_as_text(answers)

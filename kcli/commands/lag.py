@@ -19,7 +19,6 @@ from kcli.client.admin import Admin
 from kcli.client.model.groups import GroupLag
 from kcli.command_line import options, suggestions, unknown
 from kcli.command_line.options import Given
-from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.command_line.seconds import Seconds
 from kcli.errors import Usage
 from kcli.groups import lag as group_lag
@@ -27,6 +26,7 @@ from kcli.groups.plan import lag as plan
 from kcli.groups.plan.stuck import StuckPartition
 from kcli.groups.render import lag as render
 from kcli.groups.render import stuck as stuck_render
+from kcli.printing import print_message, print_result, terminal_columns
 from kcli.report import Report
 from kcli.topics.plan.selection import topic_matcher
 
@@ -173,9 +173,9 @@ def _print_table(report: Report) -> None:
     """Print one of several tables; as data, a line."""
     if options.output_format() == "text":
         is_terminal = sys.stdout.isatty()
-        click.echo(CLEAR if is_terminal else "", nl=False)
-        print_safely(report.text, nl=not is_terminal)
+        click.echo(CLEAR if is_terminal else "", nl=False)  # noqa: TID251 - a control sequence of our own
+        print_result(report.text, nl=not is_terminal)
     else:
-        click.echo(json.dumps(report.data))
+        print_result(json.dumps(report.data))
     for line in report.failures:
-        print_safely(line, err=True)
+        print_message(line)

@@ -10,9 +10,9 @@ from kcli.client.connection import Connection, contexts, target
 from kcli.command_line import options, suggestions
 from kcli.command_line.jopt_simple import CONTEXT
 from kcli.command_line.options import Given
-from kcli.command_line.printing import terminal_columns
 from kcli.command_line.seconds import Seconds
 from kcli.errors import Usage
+from kcli.printing import terminal_columns
 from kcli.report import Report
 from kcli.text.tables import on_terminal
 

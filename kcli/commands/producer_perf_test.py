@@ -39,6 +39,7 @@ from kcli.perf.payloads import Payloads
 from kcli.perf.plan import split_evenly
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerResult, ProducerRun
 from kcli.perf.record_options import RANDOM, TRANSACTION_MS
+from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 CLIENT_ID = "perf-producer-client"
@@ -156,10 +157,9 @@ def check_options(given: Given) -> None:
         if given.has(old) and given.has(new):
             raise Usage(f"--{new} and --{old} cannot be specified together.")
     # If the output is data, notices go to standard error.
-    is_data = given.values("output")[-1:] not in ([], ["text"])
     for old, new in DEPRECATED.items():
         if given.has(old):
-            click.echo(options.deprecation_notice(old, new), err=is_data)
+            given.print_deprecation(options.deprecation_notice(old, new))
 
 
 def _check_numbers(request: ProducerPerfRequest) -> None:
@@ -275,12 +275,12 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     loads = [load._replace(records=room.limit(load.records, len(loads))) for load in loads]
     if request.warmup_records > 0:
         text = f"Warmup first {request.warmup_records} records. Steady state results will print after the complete"
-        options.print_notice(f"{text} test summary.")
+        print_message(f"{text} test summary.", on_stdout=True)
     if request.topic is None:
         from kcli.perf import create_topic  # imports the admin client, which other runs do not need
 
         create_topic.create_default_topic(connection)
-    bar = progress.ProgressBar(request.records, options.print_notice, request.limits.duration_ms)
+    bar = progress.ProgressBar(request.records, request.limits.duration_ms)
     with stop_on_signals():
         run = _run(loads, connection, settings, bar, metered=print_metrics)
     bar.clear()
@@ -372,9 +372,9 @@ def _pieces(request: ProducerPerfRequest) -> list[bytes]:
     """The pieces of --payload-file. Raises Failure."""
     if request.payload_file is None:
         return []
-    options.print_notice(f"Reading payloads from: {os.path.abspath(request.payload_file)}")
+    print_message(f"Reading payloads from: {os.path.abspath(request.payload_file)}", on_stdout=True)
     pieces = record_options.read_payload_file(request.payload_file, request.payload_delimiter)
-    options.print_notice(f"Number of records read: {len(pieces)}")
+    print_message(f"Number of records read: {len(pieces)}", on_stdout=True)
     return pieces
 
 
@@ -403,8 +403,8 @@ def _report(
     if run.steady:
         lines.append(render.total(run.steady.latencies, run.steady.bytes, run.steady_elapsed_ms, steady=True))
     if run.latencies_from_due is not None and run.latencies_from_due.records and options.output_format() == "text":
-        click.echo("\n".join(lines))  # scripts take the last line of standard output for the totals
-        click.echo(render.corrected(run.latencies_from_due, request.throughput), err=True)
+        print_result("\n".join(lines))  # scripts take the last line of standard output for the totals
+        print_message(render.corrected(run.latencies_from_due, request.throughput))
         lines.clear()
     client = connection.settings
     measured = producer_metrics(run.measurements, client, run.elapsed_ms, run.started_ms) if print_metrics else {}

@@ -14,9 +14,9 @@ from kcli.cluster.node_folder import NodeFolder, node_folder_of
 from kcli.cluster.processes import Process
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.command_line import options
-from kcli.command_line.notices import warn
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, Usage
+from kcli.printing import print_message, print_result
 
 EXAMPLES = """
     kcli server-start server.properties
@@ -64,7 +64,7 @@ def _control_folder(settings: Mapping[str, str]) -> NodeFolder | None:
     try:
         return container_node.create_folder(settings)
     except Failure as failure:
-        warn(f"{failure.message}\nSo kcli cluster cannot control this node.")
+        print_message(f"{failure.message}\nSo kcli cluster cannot control this node.")
         return None
 
 
@@ -89,7 +89,7 @@ def _start_in_background(
         processes.send_signal(starting.process, signal.SIGKILL)  # without a record, nobody would know that it runs
         raise
     state = _wait_for_start(starting, f"{listener.host}:{listener.port}")
-    click.echo(f"Server {node} {state}, log {log}. Stop it with: {stop_command}")
+    print_result(f"Server {node} {state}, log {log}. Stop it with: {stop_command}")
 
 
 def _record(process: Process, node: str, roles: str, config: str, control_folder: NodeFolder | None) -> str:
@@ -103,7 +103,7 @@ def _record(process: Process, node: str, roles: str, config: str, control_folder
         servers.record_server(process, node, roles, os.path.abspath(config))
     except Failure as failure:
         stop_command = f"kill {process.pid}"
-        warn(f"{failure.message}\nSo kcli server-stop will not find this server. Stop it with: {stop_command}")
+        print_message(f"{failure.message}\nSo kcli server-stop will not find this server. Stop it with: {stop_command}")
         return stop_command
     return f"kcli server-stop --node-id={node}"
 

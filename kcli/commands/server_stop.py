@@ -8,6 +8,7 @@ import click
 from kcli.cluster import processes, servers
 from kcli.command_line import options
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli.report import Report
 
 EXAMPLES = """
@@ -29,7 +30,7 @@ def command(process_role: str | None, node_id: str | None) -> Report:
     $SIGNAL names another signal than TERM. Nodes of a local cluster are stopped with kcli cluster down.
     """
     if process_role and node_id:
-        options.print_notice(NODE_ID_PRECEDENCE)
+        print_message(NODE_ID_PRECEDENCE, on_stdout=True)
     signal_number = _signal(os.environ.get("SIGNAL") or "TERM")
     running = servers.recorded_servers()
     chosen = [

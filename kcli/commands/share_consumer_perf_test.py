@@ -20,6 +20,7 @@ from kcli.perf.kafka_metrics import share_metrics
 from kcli.perf.limits import Limits, with_checks
 from kcli.perf.model import StatsWindow
 from kcli.perf.perf_consumers import ConsumerOptions
+from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 CLIENT_ID, GROUP = "perf-share-consumer-client", "perf-share-consumer"
@@ -81,13 +82,13 @@ def command(request: SharePerfRequest) -> Report:
     format_local_time(options.now_ms(), request.shared.date_format)
     text = options.output_format() == "text"
     if text and not request.shared.hide_header:
-        click.echo(render.SHARED)
+        print_result(render.SHARED)
 
     def print_interval(index: int, interval: StatsWindow, count: int, size: int) -> None:
         if request.shared.show_detailed_stats and text:
             times = perf_consumers.start_and_end(interval.elapsed_ms, request.shared.date_format)
             row = render.shared(size, count, interval.elapsed_ms, (size - interval.bytes, count - interval.records))
-            click.echo(f"{times}, {row} for share consumer {index + 1}")
+            print_result(f"{times}, {row} for share consumer {index + 1}")
 
     task = share_consumer_run.ShareConsumerTask(
         request.topic,
@@ -99,14 +100,15 @@ def command(request: SharePerfRequest) -> Report:
     )
     with stop_on_signals():
         run = share_consumer_run.ShareConsumerRun(
-            task, connection, settings, on_window=print_interval, notice=_warn, metered=request.shared.print_metrics
+            task,
+            connection,
+            settings,
+            on_window=print_interval,
+            notice=print_message,
+            metered=request.shared.print_metrics,
         )
         result = run.run()
     return _report(result, task, request, connection)
-
-
-def _warn(text: str) -> None:
-    click.echo(text, err=True)
 
 
 def _check_numbers(request: SharePerfRequest) -> None:

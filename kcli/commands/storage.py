@@ -11,6 +11,7 @@ from kcli.client.connection import properties
 from kcli.client.model import DirectoryMeta, FirstVoter, LogDir
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.server_files import plan, render
 
@@ -169,10 +170,9 @@ def _warn_of_missing(node: "FormattedNode", directories: Sequence[LogDir]) -> No
     except Failure:
         return  # the node reports problems with its metadata log when it starts
     if missing:
-        click.echo(
+        print_message(
             f"Node {node.id} had a log directory that is missing now (directory.id={min(missing)}). Is its disk"
-            " mounted? The directories that are formatted now start empty.",
-            err=True,
+            " mounted? The directories that are formatted now start empty."
         )
 
 

@@ -9,8 +9,8 @@ from kcli.changes.all_changes import ToolChange
 from kcli.changes.journal import UNDO
 from kcli.client.connection import Connection
 from kcli.command_line import options, suggestions
-from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli.report import Report
 
 EXAMPLES = """
@@ -35,7 +35,7 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     change = _last_change(cluster_id) if entry is None else _named_change(entry, cluster_id)
     if entry is None and change_history.is_finished_undo(change.entry) and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
-    print_safely(fit_notice(f"Change {change.id}, by kcli {change.tool}: {change.summary}"), err=True)
+    print_message(f"Change {change.id}, by kcli {change.tool}: {change.summary}")
     flags = [flag for flag, is_set in (("--dry-run", dry_run), ("--yes", yes)) if is_set]
     # Without an id a tool also continues an undo that was interrupted.
     arguments = [*([] if entry is None else [entry]), *flags]

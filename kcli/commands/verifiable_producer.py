@@ -19,12 +19,12 @@ from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_sig
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.command_line import argparse4j, options, suggestions
-from kcli.command_line.notices import warn
 from kcli.command_line.options import INT, LONG, Given
 from kcli.errors import FAILED, SUCCESS, Failure, Refused, Usage
 from kcli.perf import render_verifiable as render
 from kcli.perf.plan import Pace
 from kcli.perf.verifiable import now_ms
+from kcli.printing import print_message
 from kcli.text.parse_timestamps import doubtful_number
 
 CLIENT_ID = "producer-1"
@@ -86,7 +86,7 @@ def command(request: VerifiableProducerRequest) -> int:
     if request.throughput == 0:
         raise Usage("--throughput 0 would send nothing, ever. Use -1 for no limit.")
     if (first_ms := request.message_create_time) > 0 and (doubt := doubtful_number(first_ms)):
-        warn(f"Warning: --message-create-time {doubt.message}")
+        print_message(f"Warning: --message-create-time {doubt.message}")
     config = request.command_config or request.producer_config
     in_file = config is not None and bool(properties.load(config).get("bootstrap.servers"))
     connection = options.connect_to(None if in_file else request.bootstrap_server, config)
@@ -111,7 +111,7 @@ class _ProducerRun:
     def run(self, connection: Connection) -> int:
         """Write until the limit, or a signal; return the exit code. Raises Failure: it cannot start."""
         code = SUCCESS
-        with stop_on_signals(), Network(connection, notice=warn) as network:
+        with stop_on_signals(), Network(connection, notice=print_message) as network:
             self._write_lines(render.event(now_ms(), "startup_complete"))
             network.start()
             start_ms = network.now_ms()
@@ -124,7 +124,7 @@ class _ProducerRun:
             except Stopped as stopped:
                 code = stopped.exit_code
             except Failure as failure:
-                warn(suggestions.failure_text(failure))
+                print_message(suggestions.failure_text(failure))
                 code = FAILED
             code = self._finish(producer, network, code)
             self._write_lines(render.event(now_ms(), "shutdown_complete"))
@@ -139,12 +139,14 @@ class _ProducerRun:
             try:
                 with DeferredStop(network.wake) as producer.hold:
                     if code and not producer.flush(EXPLAIN_AFTER_MS):
-                        warn("The last records are not acknowledged yet. Waiting for that; Ctrl-C gives them up.")
+                        print_message(
+                            "The last records are not acknowledged yet. Waiting for that; Ctrl-C gives them up."
+                        )
                     producer.flush()
                 return code
             except Stopped as stopped:
                 if code:
-                    warn(f"{self._sent - self._acknowledged} of {self._sent} records were not acknowledged.")
+                    print_message(f"{self._sent - self._acknowledged} of {self._sent} records were not acknowledged.")
                     return FAILED
                 code = stopped.exit_code
 

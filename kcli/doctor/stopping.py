@@ -13,12 +13,12 @@ from kcli.brokers.offered import require_replicas
 from kcli.brokers.plan.outages import UNRELIABLE_VOTER_MS, Outage, predict_outage, rules_from_settings, silent_voters
 from kcli.client.connection import Connection
 from kcli.command_line import options
-from kcli.command_line.progress import print_message
 from kcli.doctor import plan
 from kcli.doctor.model import Snapshot
 from kcli.doctor.queries import NO_CONTROLLER_ERRORS
 from kcli.doctor.snapshot import TIMEOUTS, take_snapshot
 from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.printing import print_message
 from kcli.text import spelling
 
 POLL_S = 1.0

@@ -8,9 +8,9 @@ from kcli.client.admin import Admin
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.command_line import confirmation, suggestions
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.printing import fit_notice, print_safely
 from kcli.groups.changes import CommittedOffsets, GroupPartition, Offsets, by_group
 from kcli.groups.render import resets as render
+from kcli.printing import print_message
 
 Resets = Mapping[str, Sequence[OffsetReset]]
 OffsetChange = Change[GroupPartition, CommittedOffset | None]
@@ -44,5 +44,5 @@ def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | None) -
     }
     if change.resources.entry is not None and confirmation.is_interactive():
         command = suggestions.suggest_command("consumer-groups", "undo", change.resources.entry)
-        print_safely(fit_notice(f"To undo this: {command}"), err=True)
+        print_message(f"To undo this: {command}")
     return committed, render.failures(by_group(errors))

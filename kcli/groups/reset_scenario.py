@@ -6,11 +6,11 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.command_line import options
-from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import Failure
 from kcli.groups import lookup
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
+from kcli.printing import print_message
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 # The partitions of each group.
@@ -104,5 +104,5 @@ def _limit(
     for name, offsets in requested.items():
         limited[name], notes = plan.limit_to_log(_select(offsets, ends.keys() & offsets.keys()), starts, ends)
         for key in sorted(notes):
-            print_safely(fit_notice(notes[key]) if options.is_short_form() else notes[key], err=True)
+            print_message(notes[key])
     return limited

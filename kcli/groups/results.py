@@ -4,8 +4,8 @@ import sys
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kcli.command_line import confirmation, options
-from kcli.command_line.printing import fit_notice, print_safely
 from kcli.groups.options import GroupsRequest
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.units import count_of
 
@@ -21,7 +21,7 @@ def warn_of_new_group(name: str, kind: str, suggestion: str | None) -> None:
     """A reset creates a group that does not exist. Scripts hear of that only if its name seems mistyped."""
     if suggestion or options.shows_terminal_view() or confirmation.is_interactive():
         advice = suggestion or "A reset with --topic creates it."
-        print_safely(fit_notice(f"There is no {kind} {name} yet. {advice}"), err=True)
+        print_message(f"There is no {kind} {name} yet. {advice}")
 
 
 def show_dry_run(request: GroupsRequest, preview: Sequence[str]) -> None:

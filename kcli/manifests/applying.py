@@ -11,7 +11,6 @@ from kcli.client.connection import Connection, sasl
 from kcli.client.model import ConfigResource
 from kcli.cluster.security_settings import NODE
 from kcli.command_line import confirmation, suggestions
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused
 from kcli.manifests import files, journal, preview, render
 from kcli.manifests.cluster_state import read_state
@@ -22,8 +21,8 @@ from kcli.manifests.model import USERS, Edits, Manifest, Plan, Resource
 from kcli.manifests.notation import names
 from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
+from kcli.printing import is_text_output, print_message
 from kcli.reassignments.batches import ApplyOptions
-from kcli.reassignments.output import is_text_output
 from kcli.report import Report
 
 # How long and how often a plan is made again while the controller knows more than the brokers.
@@ -129,7 +128,7 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
     with journal.only_run(target.cluster_id):
         continued = journal.unfinished_run(target.cluster_id, job.task)
         if continued and plan.changes:
-            print_safely(f"Continuing the run {continued.id}, which has not reached its end.", err=True)
+            print_message(f"Continuing the run {continued.id}, which has not reached its end.")
         recorder = Recorder(target.cluster_id, job.task, continued)
         result = Execution(target.admin, plan, recorder, mode.moves).run(job.credentials, job.expected)
     return _report(result, plan, text, data)
@@ -138,10 +137,10 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
 def _show(text: str, mode: Mode) -> None:
     try:
         if is_text_output() or not mode.yes:
-            print_safely(text, err=not is_text_output())
+            print_message(text, on_stdout=True, required=True)
         if is_text_output() and not mode.yes and sys.stdin.isatty() and not sys.stdout.isatty():
             # Nobody should agree to a plan that went into a file.
-            print_safely(text, err=True)
+            print_message(text, required=True)
     except BrokenPipeError:
         # For other commands, a closed output is a success.
         raise Failure("The plan cannot be shown: the output is closed", "Nothing was changed.") from None

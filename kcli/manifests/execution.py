@@ -12,7 +12,6 @@ from kcli.changes.execution import Delivery, pauses
 from kcli.changes.outcomes import UNKNOWN
 from kcli.changes.resources import ClusterResources, Errors, Resources
 from kcli.client.admin import Admin
-from kcli.command_line.progress import print_message
 from kcli.errors import FAILED, SUCCESS, Failure, few_lines
 from kcli.manifests import files, journal, render, replicas
 from kcli.manifests.cluster_state import read_state
@@ -21,6 +20,7 @@ from kcli.manifests.kinds import KINDS, title
 from kcli.manifests.kinds.kind import Batch, Credentials, Refusals
 from kcli.manifests.model import ID, Change, Edits, Manifest, Plan, Resource, State, Step
 from kcli.manifests.plan import diff, undo
+from kcli.printing import print_message
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.topics.record_counts import count_records_before

@@ -6,12 +6,12 @@ from collections.abc import Iterable, Sequence
 from kcli.access.scram_credentials import new_credential
 from kcli.client.connection import properties
 from kcli.client.model.quotas import NewScram
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Setup
 from kcli.manifests import render, yaml_nodes
 from kcli.manifests.model import Change, Gap, Manifest, Node, Severity, Step
 from kcli.manifests.plan import layers, pruning, reading
 from kcli.manifests.settings_catalog import catalog
+from kcli.printing import print_message
 
 
 def read(paths: Sequence[str]) -> Manifest:
@@ -40,7 +40,7 @@ def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) ->
     if serious := [problem for problem in manifest.problems if problem.severity >= refused_from]:
         raise Setup("\n".join(render.problems(serious)))
     for line in render.problems(manifest.problems, as_warnings=True):
-        print_safely(line, err=True)
+        print_message(line)
     return manifest
 
 

@@ -10,7 +10,6 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import sync_metadata
 from kcli.cluster.own_client import connect_to_running
 from kcli.command_line import options, protection
-from kcli.command_line.printing import print_safely
 from kcli.command_line.suggestions import use_cluster
 from kcli.errors import Failure
 from kcli.manifests import applying, files, render
@@ -18,6 +17,7 @@ from kcli.manifests.applying import Mode
 from kcli.manifests.cluster_state import has_authorizer
 from kcli.manifests.execution import fill_empty_cluster
 from kcli.manifests.model import ACLS, ALL_BROKERS, BROKERS, FEATURES, REPLICAS, USERS, Manifest
+from kcli.printing import print_message
 from kcli.report import Report
 
 
@@ -66,7 +66,7 @@ class InitialManifest:
             if resource.section != FEATURES and (resource.section != BROKERS or resource.name == ALL_BROKERS)
         }
         if len(resources) < len(self._manifest.resources):
-            print_safely("Left out of the manifest: feature levels, and the settings of single brokers.", err=True)
+            print_message("Left out of the manifest: feature levels, and the settings of single brokers.")
         return self._manifest._replace(resources=resources, cluster_id=None)
 
     def apply_to_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
@@ -95,6 +95,6 @@ class InitialManifest:
 def _without_security(manifest: Manifest) -> Manifest:
     resources = {key: fields for key, fields in manifest.resources.items() if key.section not in (ACLS, USERS)}
     if len(resources) < len(manifest.resources):
-        print_safely("Left out of the manifest: ACLs and passwords, since the cluster has no authorizer.", err=True)
+        print_message("Left out of the manifest: ACLs and passwords, since the cluster has no authorizer.")
     scope = manifest.scope and {key: patterns for key, patterns in manifest.scope.items() if key != USERS}
     return manifest._replace(resources=resources, scope=scope, passwords={})

@@ -4,11 +4,11 @@ from collections.abc import Collection, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
-from kcli.command_line.progress import print_message
 from kcli.command_line.protection import current_connection
 from kcli.errors import Failure
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
+from kcli.printing import print_message
 from kcli.reassignments import batches, journal, throttles
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.layout import query_layout

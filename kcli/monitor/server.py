@@ -15,7 +15,6 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-import click
 import uvicorn
 from starlette.types import ASGIApp
 
@@ -31,6 +30,7 @@ from kcli.monitor.guard import LOOPBACK, Guard, is_loopback
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.passwords import EDITOR, Passwords
 from kcli.monitor.poll_loop import PollLoop
+from kcli.printing import print_result
 
 MAX_OPEN_FILES = 65_536  # so that idle connections, even before the TLS handshake, do not use them up
 MAX_PASSWORD_FILE_BYTES = 1 << 16
@@ -89,7 +89,7 @@ def serve(
         # Requests that still wait for the cluster are cancelled at the end, which is no error.
         logging.getLogger("uvicorn.error").addFilter(lambda record: not server.should_exit)
         url = address.url(listener.getsockname()[1]) + (f"#key={access.key}" if access.key else "")
-        click.echo(f"{url}\nPress Ctrl-C to end the monitor.")
+        print_result(f"{url}\nPress Ctrl-C to end the monitor.")
         poll_loops = [cluster_endpoints.poll_loop for cluster_endpoints in endpoints.values()]
         for poll_loop in poll_loops:
             poll_loop.start(partial(setattr, server, "should_exit", True))
@@ -98,7 +98,7 @@ def serve(
         try:
             server.run(sockets=[listener])
         except KeyboardInterrupt:
-            click.echo()
+            print_result("")
         for poll_loop in poll_loops:
             if poll_loop.bug:
                 raise poll_loop.bug

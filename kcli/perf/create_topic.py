@@ -2,13 +2,12 @@
 
 from collections.abc import Callable
 
-import click
-
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.command_line import options, suggestions
 from kcli.errors import Refused
 from kcli.perf.producer_run import OWN_TOPIC
+from kcli.printing import print_message
 from kcli_protocol.errors import ErrorCode
 
 
@@ -16,7 +15,7 @@ def create_default_topic(connection: Connection) -> None:
     """Create the topic of a run that names none, and say how to delete it. Raises Failure."""
     deletion = suggestions.suggest_command("topics", "--delete", "--topic", OWN_TOPIC)
     message = f"Creating topic {OWN_TOPIC}. Delete it with: {deletion}"
-    create_if_missing(connection, NewTopic(OWN_TOPIC), lambda: click.echo(message, err=True))
+    create_if_missing(connection, NewTopic(OWN_TOPIC), lambda: print_message(message))
 
 
 def create_if_missing(connection: Connection, topic: NewTopic, before_creation: Callable[[], None]) -> None:

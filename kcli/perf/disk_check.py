@@ -10,10 +10,10 @@ from kcli.client.connection import Connection
 from kcli.client.model import Broker, ConfigResource, NewTopic
 from kcli.client.model.moves import LogDirectory
 from kcli.command_line import options
-from kcli.command_line.notices import warn
 from kcli.errors import Failure, Refused
 from kcli.perf import disk_use
 from kcli.perf.disk_use import Room, TopicStorage, Writing
+from kcli.printing import print_message
 
 # A smaller run starts without a look at the disks.
 MIN_CHECKED_BYTES = 10**7
@@ -52,7 +52,7 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
         free_bytes = None
     room = disk_use.find_room(writing, storage, free_bytes, check_ms)
     for notice in room.notices:
-        warn(notice)
+        print_message(notice)
     return room
 
 

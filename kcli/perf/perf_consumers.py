@@ -101,10 +101,9 @@ def warn_of_old_names(given: Given) -> None:
     """Report old names of options. Raises Usage: the new one was given, too."""
     given.forbid("consumer.config", "command-config")
     # If the output is data, notices go to standard error.
-    is_data = given.values("output")[-1:] not in ([], ["text"])
     for old, new in {"messages": "num-records", "consumer.config": "command-config"}.items():
         if given.has(old):
-            click.echo(f"Warning: --{old} is deprecated. Use --{new} instead.", err=is_data)
+            given.print_deprecation(f"Warning: --{old} is deprecated. Use --{new} instead.")
 
 
 def check_numbers(shared: ConsumerOptions) -> None:

@@ -7,6 +7,7 @@ from math import inf
 from kcli.command_line.progress import ProgressLine
 from kcli.perf import render
 from kcli.perf.model import MB, StatsWindow
+from kcli.printing import print_message
 from kcli.text.units import format_bar
 
 BAR_WIDTH = 30
@@ -15,20 +16,12 @@ WARNING_INTERVAL_S = 5.0
 
 
 class ProgressBar(ProgressLine):
-    """`total` records fill the bar, and so does `duration_ms`. `say` prints the normal messages of the run."""
+    """`total` records fill the bar, and so does `duration_ms`."""
 
-    def __init__(
-        self,
-        total: int,
-        say: Callable[[str], None],
-        duration_ms: float = inf,
-        *,
-        clock: Callable[[], float] = time.monotonic,
-    ) -> None:
+    def __init__(self, total: int, duration_ms: float = inf, *, clock: Callable[[], float] = time.monotonic) -> None:
         super().__init__(clock)
         self._total = total
         self._duration_ms = duration_ms
-        self._say = say
         self._last_printed_s: dict[str, float] = {}
 
     def update(self, records: int, size: int, elapsed_ms: float) -> None:
@@ -40,14 +33,13 @@ class ProgressBar(ProgressLine):
 
     def window(self, window: StatsWindow, steady: bool) -> None:
         """Print the results of an interval, which is `steady` if it is the first one of the steady state."""
-        self.clear()
         if steady:
-            self._say("In steady state.")
-        self._say(render.window(window))
+            print_message("In steady state.", on_stdout=True)
+        print_message(render.window(window), on_stdout=True)
 
     def warn(self, text: str) -> None:
         """Print a warning, once if several connections have the same problem."""
         now_s = self._clock()
         last_s, self._last_printed_s[text] = self._last_printed_s.get(text, float("-inf")), now_s
         if now_s >= last_s + WARNING_INTERVAL_S:
-            self.notice(text)
+            print_message(text)

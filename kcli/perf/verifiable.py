@@ -9,9 +9,9 @@ from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, CLOSED, NonblockingOutput, write_rest
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
 from kcli.command_line import suggestions
-from kcli.command_line.notices import warn
 from kcli.errors import FAILED, SUCCESS, Failure
 from kcli.perf import render_verifiable as render
+from kcli.printing import print_message
 
 STDOUT = 1
 
@@ -27,7 +27,7 @@ class VerifiableRun(ABC):
     def run(self, connection: Connection) -> int:
         """Read until the limit, or a signal; return the exit code."""
         code = SUCCESS
-        with stop_on_signals(), Network(connection, notice=warn) as network:
+        with stop_on_signals(), Network(connection, notice=print_message) as network:
             self._now_ms = network.now_ms
             self.add_lines(render.event(now_ms(), "startup_complete"))
             self.finish()
@@ -99,7 +99,7 @@ class VerifiableRun(ABC):
 
 
 def _report_failure(failure: Failure) -> int:
-    warn(suggestions.failure_text(failure))
+    print_message(suggestions.failure_text(failure))
     return FAILED
 
 

@@ -8,8 +8,8 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
 from kcli.command_line import dry_runs, prompts, suggestions
 from kcli.command_line.confirmation import Subject, ask
-from kcli.command_line.progress import print_message, write_stderr
 from kcli.errors import ClusterChanged, Failure, Setup
+from kcli.printing import print_message
 from kcli.reassignments import cordons, journal, queries, render, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
 from kcli.reassignments.journal import AUTO, JOURNAL
@@ -261,7 +261,7 @@ class Job:
         ]
         broker = self._cluster.brokers[0]
         where = f"on the cluster {self._cluster.id or 'without an id'} ({broker.host}:{broker.port})"
-        write_stderr(render_batches.moves(f"{title} {where}", moves) + "\n")
+        print_message(render_batches.moves(f"{title} {where}", moves))
 
     def begin(self) -> Run:
         """Write the journal's entry, and change the cordons. Raises Failure."""

@@ -6,7 +6,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.command_line import suggestions
-from kcli.command_line.progress import print_message
+from kcli.printing import print_message
 from kcli.reassignments import queries, render_batches
 from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan.auto_throttle import STEP_MS, ReplicaSizes, Traffic, busiest_copy_rate, lagging_brokers

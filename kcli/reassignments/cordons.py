@@ -11,8 +11,8 @@ from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, SettingChange, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
-from kcli.command_line.progress import print_message
 from kcli.errors import Refused, Unreachable, few_of
+from kcli.printing import print_message
 from kcli.reassignments import queries
 
 # This is metadata.version 4.3-IV0.

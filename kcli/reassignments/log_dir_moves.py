@@ -6,8 +6,9 @@ from collections.abc import Mapping
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReplicaKey
 from kcli.errors import Failure, Refused
+from kcli.printing import print_result
 from kcli.reassignments import cordons, queries, render
-from kcli.reassignments.output import PlainFailure, print_text
+from kcli.reassignments.output import PlainFailure
 from kcli.reassignments.plan.partition_status import future_replica_sizes, log_dir_statuses
 from kcli_protocol.errors import ErrorCode
 
@@ -48,9 +49,9 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
                 if refused is None:
                     started[key] = pending[key]
                 elif refused.code != ErrorCode.REPLICA_NOT_AVAILABLE:
-                    print_text(render.log_dir_moves_started(started) if is_shown else "")
+                    print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
                     raise Failure(f"Failed to alter dir for {render.replica_name(key)}", refused.message)
-        print_text(render.log_dir_moves_started(started) if is_shown else "")
+        print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
         pending = {key: path for key, path in pending.items() if key not in started}
         if not pending:
             return

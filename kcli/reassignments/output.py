@@ -5,9 +5,9 @@ from collections.abc import Callable
 from typing import ParamSpec, TypeVar
 
 from kcli.client.model.moves import PlanProgress
-from kcli.command_line import options, printing
-from kcli.command_line.progress import ProgressLine, line_width, print_message
+from kcli.command_line.progress import ProgressLine, line_width
 from kcli.errors import Failure, Refused, exception_class
+from kcli.printing import is_text_output, print_message
 from kcli.reassignments import render_batches
 
 Parameters = ParamSpec("Parameters")
@@ -22,19 +22,6 @@ class PlainFailure(Failure):
     def __init__(self, message: str, advice: str | None = None) -> None:
         super().__init__(message, advice)
         self.stdout = is_text_output()
-
-
-def is_text_output() -> bool:
-    """Whether --output is text, for people; else it is data."""
-    return options.output_format() == "text"
-
-
-def print_text(text: str) -> None:
-    """Print a part of the result before the rest is known, which may fail or take long. Prints nothing if --output is
-    data.
-    """
-    if is_text_output():
-        printing.print_safely(text, nl=False)
 
 
 def with_kafka_errors(function: Callable[Parameters, Result]) -> Callable[Parameters, Result]:

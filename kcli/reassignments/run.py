@@ -11,8 +11,8 @@ from collections.abc import Collection, Mapping, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ReplicaKey
-from kcli.command_line.progress import print_message
 from kcli.errors import ClusterChanged, Failure, Refused
+from kcli.printing import print_message
 from kcli.reassignments import cordons, journal, queries, render_batches, throttles
 from kcli.reassignments.copy_watch import CopyWatch
 from kcli.reassignments.log_dir_moves import cancel_log_dir_moves

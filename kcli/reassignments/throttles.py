@@ -9,11 +9,10 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting, SettingChange, TopicPartition
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, suggestions
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused, Unreachable, few_lines
+from kcli.printing import print_message, print_result
 from kcli.reassignments import journal, render
 from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
-from kcli.reassignments.output import print_text
 from kcli.reassignments.plan import throttle_claims, throttles
 from kcli.reassignments.plan.copies import Copy, joint_throttle_warnings
 from kcli.reassignments.plan.partition_status import leaders_by_partition
@@ -114,7 +113,7 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
     for refusal in refusals.values():
         raise refusal if is_transient(refusal) else rejected_throttle(admin, refusal)
     for broker in sorted(brokers - {*alive}):
-        print_safely(f"Broker {broker} is not alive, and gets no throttle.", err=True)
+        print_message(f"Broker {broker} is not alive, and gets no throttle.")
     return frozenset(brokers & {*alive})
 
 
@@ -130,7 +129,7 @@ def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:
         for key, route in routes.items()
     ]
     for warning in joint_throttle_warnings(copies, bytes_per_s):
-        print_safely(f"Warning: {warning}", err=True)
+        print_message(f"Warning: {warning}")
 
 
 class ClearedThrottles(NamedTuple):
@@ -187,12 +186,12 @@ def clear_throttles(
     if topics and not controllers:
         resources = [ConfigResource("topic", name) for name in topics]
         throttled = throttles.throttled_brokers(admin.describe_configs(resources, throttles.TOPIC_SETTINGS))
-    print_text(render.clearing_brokers(brokers))
+    print_result(render.clearing_brokers(brokers), nl=False, text_only=True)
     cleared = _clear(admin, reachable, ())
-    print_text(render.clearing_topics(topics))
+    print_result(render.clearing_topics(topics), nl=False, text_only=True)
     change_settings(admin, throttles.clear_throttles((), topics)[1])
     for broker in sorted((brokers | throttled) - reachable):  # its settings will be in force again when it is back
-        print_safely(render.throttle_of_dead_broker(broker, _unthrottle_command()), err=True)
+        print_message(render.throttle_of_dead_broker(broker, _unthrottle_command()))
     places = LeftoverThrottles(cleared.places.brokers, tuple(topics))
     drop_claims(cluster.id, places)
     return cleared._replace(places=places)
@@ -306,7 +305,7 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
         tuple(sorted({*brokers} - {*cleared.brokers})), tuple(sorted({*topics} - {*cleared.topics}))
     )
     for line in render.leftover_throttles(leftover, _unthrottle_command()):
-        print_safely(line, err=True)
+        print_message(line)
 
 
 def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> Report:
@@ -325,7 +324,7 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
     drop_claims(admin.cluster_id(), cleared.places)
     for broker in admin.describe_cluster(fenced=True).brokers:
         if broker.fenced:
-            print_safely(render.throttle_of_dead_broker(broker.id, _unthrottle_command()), err=True)
+            print_message(render.throttle_of_dead_broker(broker.id, _unthrottle_command()))
     unread = [
         f"The throttle of {resource.kind} {resource.name} is unknown: {refusal.message}"
         for resource, refusal in settings.items()

@@ -13,8 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from zipfile import ZipFile
 
-import click
-
+from kcli.printing import print_result
 from tests.support import kafka
 from tests.support.message_schemas import read_documents, read_schemas
 
@@ -33,7 +32,7 @@ def main() -> None:
     parser.add_argument("new", help="the release to follow")
     releases = parser.parse_args()
     for line in differences(definitions(releases.old), definitions(releases.new)):
-        click.echo(line)
+        print_result(line)
 
 
 def differences(old: Definitions, new: Definitions) -> Iterator[str]:

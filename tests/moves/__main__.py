@@ -7,8 +7,7 @@ import traceback
 from collections import Counter
 from pathlib import Path
 
-import click
-
+from kcli.printing import print_result
 from tests.moves.campaign import Campaign
 from tests.moves.layouts import SIZES
 
@@ -34,11 +33,11 @@ def main():
                 campaign.play()
             except Exception as error:
                 counts["FAILED"] += 1
-                click.echo(f"seed {seed}: {type(error).__name__}: {error}")
+                print_result(f"seed {seed}: {type(error).__name__}: {error}")
                 if options.seed is not None:
                     traceback.print_exception(error)
         counts.update(campaign.counts)
-    click.echo(f"{len(seeds)} seeds: " + ", ".join(f"{count} {name}" for name, count in sorted(counts.items())))
+    print_result(f"{len(seeds)} seeds: " + ", ".join(f"{count} {name}" for name, count in sorted(counts.items())))
     return 1 if counts["FAILED"] else 0
 
 

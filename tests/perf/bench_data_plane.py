@@ -23,6 +23,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli.printing import print_result
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
@@ -166,18 +167,18 @@ def main(seconds: float, address: str | None, topic: str, pid: int | None) -> No
         else:
             host, _, text = address.rpartition(":")
             port = int(text)
-        click.echo(f"CRC-32C {calibration():.1f} GB/s")
+        print_result(f"CRC-32C {calibration():.1f} GB/s")
         for size, in_flight, acks in ((16_384, 5, 1), (16_384, 5, -1), (16_384, 1, 1), (100, 5, 1), (1_000_000, 5, 1)):
             client = Client(host, port, pid)
             batch = batch_of(size)
             result = client.drive(produce_request(topic, batch, acks), in_flight, seconds)
             result = replace(result, bytes=result.requests * len(batch))
-            click.echo(result.line(f"produce {len(batch):,} bytes, {in_flight} in flight, acks {acks}"))
+            print_result(result.line(f"produce {len(batch):,} bytes, {in_flight} in flight, acks {acks}"))
             client.close()
         for size, in_flight in ((1 << 20, 1), (1 << 20, 2), (16_384, 1), (16_384, 5)):
             client = Client(host, port, pid)
             result = client.drive(fetch_request(topic, 0, size), in_flight, seconds)
-            click.echo(result.line(f"fetch {size:,} bytes, {in_flight} in flight"))
+            print_result(result.line(f"fetch {size:,} bytes, {in_flight} in flight"))
             client.close()
 
 

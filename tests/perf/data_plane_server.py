@@ -3,9 +3,9 @@
 import asyncio
 import sys
 
-import click
 import uvloop
 
+from kcli.printing import print_result
 from kcli_server import apis, authentication
 from kcli_server.log.os_disk import OsDisk
 from kcli_server.net.connection import ConnectionOptions
@@ -26,7 +26,7 @@ async def serve(folder: str) -> None:
 
     terms = ConnectionOptions(ConnectionRegistry(ConnectionLimits()), serve, plane.broker.staged_writes.flush)
     listening = await listen(TcpNetwork(), terms, "127.0.0.1", 0)
-    click.echo(str(listening.port))
+    print_result(str(listening.port))
     sys.stdout.flush()
     await asyncio.Event().wait()
 

@@ -6,7 +6,7 @@ import random
 import shlex
 from pathlib import Path
 
-from kcli.command_line.printing import RED
+from kcli.printing import RED
 from tests.support.browser import launch, open_tab
 from tests.support.monitor_page import running_monitor
 from tests.support.pages import ROOT

@@ -19,8 +19,6 @@ from functools import partial
 from types import TracebackType
 from typing import Any, NamedTuple, Self
 
-import click
-
 from kcli import errors
 from kcli.client.admin import response_values
 from kcli.client.admin.api_codecs import codec_of
@@ -38,6 +36,7 @@ from kcli.client.connection.properties import advice_on_value
 from kcli.client.model import Cluster, Topic
 from kcli.client.transport import cluster_check, parallel, request_kinds
 from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
+from kcli.printing import print_message
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
 DEFAULT_REQUEST_TIMEOUT_MS, DEFAULT_CONNECT_TIMEOUT_MS = 30_000, 10_000
@@ -347,7 +346,7 @@ class BrokerConnections:
         if not self._silence_reported:
             self._silence_reported = True
             message = f"No response from {self._connection.named} yet. Is this the address of a Kafka broker?"
-            click.echo(f"{message} Waiting for up to {self.request_ms / 1000:g} s.", err=True)
+            print_message(f"{message} Waiting for up to {self.request_ms / 1000:g} s.")
 
 
 def advise_on_controller(failure: Failure) -> None:

@@ -13,12 +13,11 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from functools import partial
 from typing import TypeVar
 
-import click
-
 from kcli.client.admin.blocking_connection import ConnectionBroken, NoResponse, RequestNotSent
 from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchBroker
 from kcli.client.transport import parallel
 from kcli.errors import Refused, Unreachable
+from kcli.printing import print_message
 from kcli_protocol.errors import ErrorCode
 
 Key = TypeVar("Key", bound=Hashable)
@@ -92,7 +91,7 @@ class RetryingRequests(BrokerConnections):
         if not self._quota_reported and any(map(_is_over_quota, results)):
             self._quota_reported = True
             message = "This client has used up its quota of changes (controller_mutation_rate)."
-            click.echo(f"{message} Waiting for up to {self.call_ms / 1000:g} s.", err=True)
+            print_message(f"{message} Waiting for up to {self.call_ms / 1000:g} s.")
 
     def _one_round(
         self,

@@ -6,9 +6,8 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-import click
-
 from kcli.errors import Unreachable, causes
+from kcli.printing import print_message
 
 Opened = TypeVar("Opened")
 RETRY_S = 0.25
@@ -66,7 +65,7 @@ class BrokerWait:
             limit = (
                 "until a broker answers" if math.isinf(self.timeout_ms) else f"for up to {self.timeout_ms / 1000:g} s"
             )
-            click.echo(f"{failure.message}. Waiting {limit}.", err=True)
+            print_message(f"{failure.message}. Waiting {limit}.")
 
 
 def is_unknown_host(failure: BaseException) -> bool:

@@ -7,12 +7,12 @@ import functools
 import os
 import re
 import stat
-import sys
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from kcli.client.connection import Address
 from kcli.errors import Setup
+from kcli.printing import print_message
 
 if TYPE_CHECKING:
     from kcli_protocol.config_providers import ValueSources
@@ -161,7 +161,7 @@ def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
         raise Setup(f"{path}:{error.line}: {error}", BACKSLASHES if "\\" in str(error) else None) from error
     said = properties.encoding_note(rows, path)
     if said:
-        sys.stderr.write(f"{said}\n")
+        print_message(said)
     return {row.name: row.value for row in rows}
 
 

@@ -12,9 +12,9 @@ from kcli.client.admin import Admin
 from kcli.client.model.acls import Acl, AclRemoval, ResourcePattern
 from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.printing import print_safely
 from kcli.commands.acls import plan, render
 from kcli.errors import Refused
+from kcli.printing import print_message
 from kcli.report import Report
 
 JOURNAL = journal.journal_of_changes("acls")
@@ -66,13 +66,13 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
     new = [acl for acl in requested if not exists[acl]]
     data = {"changed": not dry_run, "added": render.data(new), "existing": render.data(old)}
     for host, normalized in plan.unmatched_hosts(new).items():
-        print_safely(render.unmatched(host, normalized), err=True)
+        print_message(render.unmatched(host, normalized))
     for host in authorizer.ignored_ranges(admin, new):
-        print_safely(render.ignored_range(host), err=True)
+        print_message(render.ignored_range(host))
     for pattern in plan.literal_stars(new):
-        print_safely(render.literal_star(pattern), err=True)
+        print_message(render.literal_star(pattern))
     for pattern in _without_acls(admin, new):
-        print_safely(render.first(pattern), err=True)
+        print_message(render.first(pattern))
     if dry_run:
         return Report(render.existing(old) + render.outlook("added", plan.by_pattern(new)), data)
     text = render.existing(old) + render.adding(plan.by_pattern(new))
@@ -80,7 +80,7 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
         raise_first_error(carry_out(Change(acls, exists, dict.fromkeys(new, True), "add")))
     except Refused:
         # Kafka's tool says what it adds before it is refused.
-        options.print_notice(text.removesuffix("\n"))
+        print_message(text.removesuffix("\n"), on_stdout=True)
         raise
     return Report(text, data)
 
@@ -107,9 +107,9 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
     removed = _matching(removals, existing)
     data = {"changed": not dry_run, "removed": render.data(removed)}
     if removals and not removed:
-        print_safely("There is no such ACL: nothing was removed.", err=True)
+        print_message("There is no such ACL: nothing was removed.")
         for line in render.others(plan.others(removals, existing)):
-            print_safely(line, err=True)
+            print_message(line)
     if dry_run:
         return Report(render.outlook("removed", plan.by_pattern(removed)), data)
     if prompts.was_answered() and _matching(removals, {key: admin.describe_acls(key) for key in existing}) != removed:

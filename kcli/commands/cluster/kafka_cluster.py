@@ -9,6 +9,7 @@ from kcli.client import admin as admin_client
 from kcli.cluster import status_text
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.errors import Failure, Refused
+from kcli.printing import print_message
 from kcli.report import Report
 
 
@@ -85,6 +86,6 @@ def unregister_controller(admin: admin_client.Admin, controllers: bool, node: in
         admin.unregister_controller(node)
     except Refused as refused:
         if refused.name == "UNSUPPORTED_VERSION":
-            options.print_notice("The target cluster does not support the controller unregistration API.")
+            print_message("The target cluster does not support the controller unregistration API.", on_stdout=True)
         raise
     return Report(f"Controller {node} is no longer registered.\n", {"unregistered": node})

@@ -14,10 +14,10 @@ from kcli.cluster import nodes as local
 from kcli.cluster.recorded_request import RecordedRequest
 from kcli.cluster.recording import Recording
 from kcli.command_line import argparse4j, options
-from kcli.command_line.printing import print_safely
 from kcli.commands.cluster.cluster_folder import cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
 from kcli.errors import FAILED, SUCCESS, Failure, Usage
+from kcli.printing import print_message, print_result
 from kcli.report import printable_json
 
 EXAMPLES = """
@@ -73,14 +73,14 @@ def requests(
             stop_on_signals(signals.append),
             DeferredStop(wake=lambda: None),
         ):
-            click.echo(f"Watching the requests of clients {until}.", err=True)
+            print_message(f"Watching the requests of clients {until}.")
             for recorded in islice(_watch(recording, duration_s, signals), max_requests):
-                print_safely(str(recorded) if output == "text" else _json_line(recorded))
+                print_result(str(recorded) if output == "text" else _json_line(recorded))
                 count += 1
     except Stopped as stop:
         return stop.exit_code
     if not count:
-        click.echo("No request was selected in that time.", err=True)
+        print_message("No request was selected in that time.")
     return FAILED if recording.has_gaps else SUCCESS
 
 
@@ -94,7 +94,7 @@ def _watch(recording: Recording, duration_s: float, signals: Sequence[int]) -> I
         is_over, had_gaps = bool(signals) or time.monotonic() >= deadline, recording.has_gaps
         recorded = recording.take()
         if recording.has_gaps and not had_gaps:
-            click.echo("Some requests are missing: they came faster than they were shown. Select fewer.", err=True)
+            print_message("Some requests are missing: they came faster than they were shown. Select fewer.")
         yield from recorded
         if is_over:
             return

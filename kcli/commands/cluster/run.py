@@ -19,9 +19,9 @@ from kcli.cluster import faults, guard, node_settings, processes
 from kcli.cluster.failure_report import FailureReport
 from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster
 from kcli.command_line import argparse4j, options
-from kcli.command_line.printing import print_safely
 from kcli.commands.cluster import cluster_folder
 from kcli.errors import SUCCESS, Failure, Usage
+from kcli.printing import print_message
 from kcli.testing import Cluster
 
 BOOTSTRAP_VARIABLE, REGISTRY_VARIABLE = "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"
@@ -182,7 +182,7 @@ def _is_in_foreground() -> bool:
 
 
 def _cannot_run(program: str, reason: str | None) -> int:
-    print_safely(f"Cannot run {program}: {reason or 'there is no such command'}.", err=True)
+    print_message(f"Cannot run {program}: {reason or 'there is no such command'}.")
     return NOT_EXECUTABLE if reason else NOT_FOUND
 
 
@@ -190,8 +190,8 @@ def _print_findings(report: FailureReport, *, has_failed: bool) -> None:
     """The command may have damaged the cluster's files, which must not hide its exit code."""
     try:
         if has_failed:
-            print_safely(f"kcli cluster in {report.cluster.path}\n{report.text()}", err=True)
+            print_message(f"kcli cluster in {report.cluster.path}\n{report.text()}")
         for sentence in faults.never_fired(report.cluster):
-            print_safely(f"Warning: {sentence}", err=True)
+            print_message(f"Warning: {sentence}")
     except Failure as failure:
-        print_safely(failure.message, err=True)
+        print_message(failure.message)

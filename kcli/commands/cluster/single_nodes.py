@@ -86,7 +86,7 @@ def logs(node: int, follow: bool, path: str | None) -> None:
     with open(folder.log, "rb") as file:
         while True:
             while data := file.read(READ_BYTES):
-                click.echo(data, nl=False)
+                click.echo(data, nl=False)  # noqa: TID251 - the bytes of a file
             if not follow:
                 return
             time.sleep(FOLLOW_INTERVAL_S)

@@ -15,13 +15,13 @@ from kcli.cluster.node_settings import CONTROLLER_OFFSET, HOST, NodeAddresses
 from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import ask
-from kcli.command_line.printing import terminal_columns
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.cluster import clone, cluster_folder
 from kcli.commands.cluster.cluster_folder import cluster_at, dir_option, existing_cluster
 from kcli.commands.cluster.foreground import foreground_option
 from kcli.errors import Failure
 from kcli.manifests.option import manifest_option
+from kcli.printing import terminal_columns
 from kcli.report import Report
 from kcli.text.units import count_of
 from kcli_protocol.properties import format_properties

@@ -16,7 +16,6 @@ from kcli.client.model import ConfigResource, TopicListing
 from kcli.client.model.quotas import NewScram
 from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.printing import print_safely
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
 from kcli.commands.configs.losses import Losses, find_losses
@@ -31,6 +30,7 @@ from kcli.commands.configs.resources import (
     entities_of,
 )
 from kcli.errors import Refused, few_of
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
 from kcli.topics import usage
@@ -147,7 +147,7 @@ def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str])
     if names:
         advice = _suggest_name(admin, resource, names)
         message = f"Not set, so there is nothing to delete: {', '.join(names)}."
-        print_safely(f"{message} {advice}" if advice else message, err=True)
+        print_message(f"{message} {advice}" if advice else message)
 
 
 def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
@@ -159,7 +159,7 @@ def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
         if not advice and name in new_settings.OF_BROKERS and releases.is_before_4_4(admin):
             advice = new_settings.NEEDED_RELEASE
         if advice:
-            print_safely(f"Brokers do not know the setting {name}: it does nothing. {advice}", err=True)
+            print_message(f"Brokers do not know the setting {name}: it does nothing. {advice}")
 
 
 def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> str | None:

@@ -9,6 +9,7 @@ from kcli.command_line import options
 from kcli.commands.configs import plan, render, views
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
 from kcli.errors import Refused, Setup, Usage, exception_class, few_of
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean, similar_names
 
@@ -42,7 +43,7 @@ def _describe_settings(
         answer = answers[ConfigResource(KINDS[kind], name)]
         text += render.heading(kind, name, every=every)
         if isinstance(answer, Refused):
-            options.print_notice(text.rstrip("\n"))
+            print_message(text.rstrip("\n"), on_stdout=True)
             raise answer
         answer = configs_by_name[name] = _only(answer, only, must_exist=bool(name)) if only else answer
         settings = list(_select(kind, name, answer, every=every))

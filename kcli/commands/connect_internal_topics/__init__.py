@@ -15,6 +15,7 @@ from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.connect_internal_topics import plan
 from kcli.errors import Failure, Refused, Unreachable, Usage
 from kcli.guard import ChangeRefused
+from kcli.printing import print_message
 from kcli.report import Report
 
 EXAMPLES = "kcli connect-internal-topics create --worker-config connect-distributed.properties"
@@ -46,9 +47,9 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
         raise Usage("--worker-config must be specified and non-blank")
     with _exit_code(BAD_SETTINGS):
         settings = _read_settings(worker_config)
-        options.print_notice("Parsed arguments and loaded worker properties\nSubcommand: create")
+        print_message("Parsed arguments and loaded worker properties\nSubcommand: create", on_stdout=True)
         topics = plan.internal_topics(properties.resolve_settings(settings))
-    options.print_notice("Running create command for internal topics\nAdmin properties loaded for topic admin")
+    print_message("Running create command for internal topics\nAdmin properties loaded for topic admin", on_stdout=True)
     rows = []
     with _exit_code(NOT_CREATED), options.open_admin(_connection(worker_config, settings)) as admin:
         if dry_run:
@@ -58,10 +59,10 @@ def create(worker_config: str | None, dry_run: bool) -> Report:
             )
         for topic, notes in topics:
             for note in notes:
-                options.print_notice(note)
+                print_message(note, on_stdout=True)
             is_new = _create_topic(admin, topic)
             outcome = "Created internal topic" if is_new else "Internal topic already exists"
-            options.print_notice(f"{outcome}: {topic.name}")
+            print_message(f"{outcome}: {topic.name}", on_stdout=True)
             rows.append({"topic": topic.name, "created": is_new})
     return Report("Command executed successfully\n", {"topics": rows})
 

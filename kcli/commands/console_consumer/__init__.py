@@ -20,13 +20,14 @@ from kcli.client.pipeline.nonblocking_output import CHECK_MS, NonblockingOutput
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
 from kcli.command_line import options, protection
 from kcli.command_line.confluent_scripts import FORMATTERS
-from kcli.command_line.notices import PendingNotices, warn
+from kcli.command_line.notices import PendingNotices
 from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_consumer.direct_reader import DirectReader
 from kcli.commands.console_consumer.printer import STDOUT
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.commands.console_consumer.reader import ReadTask
 from kcli.errors import Setup, Usage
+from kcli.printing import print_message
 from kcli.records.consoles import formatter_options
 from kcli.records.consoles import options as shared
 from kcli.records.consoles.format_options import FormatOptions
@@ -125,12 +126,12 @@ def check_options(given: Given) -> None:
         if given.has(new) and given.has(old):
             raise Usage(f"Options --{old} and --{new} cannot be specified together.")
         if given.has(old) and not options.is_short_form_on_terminal():
-            # Where the output is JSON, a notice goes to standard error.
-            is_json = given.values("output")[-1:] == ["json"] or {*given.values("formatter")} & {*FORMATTERS}
-            click.echo(
-                f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead.",
-                err=bool(is_json),
-            )
+            notice = f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
+            if {*given.values("formatter")} & {*FORMATTERS}:
+                # These formatters print JSON.
+                print_message(notice)
+            else:
+                given.print_deprecation(notice)
 
 
 def _check_offsets(first: int | None, end: int | None) -> None:
@@ -244,10 +245,10 @@ def _run(task: ReadTask, connection: Connection, newest: int | None) -> int:
             if newest is not None:
                 from kcli.commands.console_consumer.newest_reader import NewestReader  # few runs need it
 
-                with RangeSource(connection, committed=task.settings.committed, notice=warn) as source:
+                with RangeSource(connection, committed=task.settings.committed, notice=print_message) as source:
                     return NewestReader(task, source, newest).run()
             if task.group is None:
-                with Network(connection, notice=warn, check_metadata=task.formatter.note_metadata) as network:
+                with Network(connection, notice=print_message, check_metadata=task.formatter.note_metadata) as network:
                     network.start()
                     return DirectReader(task, network).run()
             from kcli.commands.console_consumer.group_reader import MemberReader  # slow to import

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.stop_signals import write_all
-from kcli.command_line.notices import warn
 from kcli.commands.console_consumer.searched_records import SearchedRecords
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli.records.consoles.runs import UnprintableRecord
 from kcli.records.plan.record_filter import RecordFilter, header_fields
 from kcli.records.render.console import Formatter, Record, original
@@ -63,7 +63,7 @@ class Printer:
             self.write()
             if not self._skip:
                 raise _unprintable(failure, topic, partition, record) from failure
-            warn(_skipped(failure, topic, partition, record))
+            print_message(_skipped(failure, topic, partition, record))
 
     def _print_values(self, batch: FetchedBatch) -> bool:
         """The fast way, without objects for records. Returns False if a value has to be decoded."""
@@ -157,7 +157,7 @@ class Printer:
             self._add(batch, b"".join(texts), next_offset, len(printed), printed)
         self.write()
         for line in skipped:
-            warn(line)
+            print_message(line)
         if unprintable:
             self.count += 1  # Kafka's tool counts it, too
             raise unprintable

@@ -19,6 +19,7 @@ from kcli.command_line.jopt_simple import YES
 from kcli.command_line.options import INT, LONG, Given
 from kcli.commands.console_producer.sender import LineSender
 from kcli.errors import Failure, Setup, Usage
+from kcli.printing import print_message
 from kcli.records.consoles import format_options
 from kcli.records.consoles.format_options import FormatOptions
 from kcli.records.plan import console as plan
@@ -111,11 +112,10 @@ def check_options(given: Given) -> None:
     if given.has("null") and not given.has("key"):
         raise Usage("--null needs the key that the tombstone deletes", "Add --key KEY.")
     # If the output is data, notices go to standard error.
-    is_data = given.values("output")[-1:] not in ([], ["text"])
     for old, new in DEPRECATED.items():
         if given.has(old) and not options.is_short_form_on_terminal():
             until = "in a future version" if new != "batch-size" else "in Apache Kafka 5.0"
-            click.echo(f"Warning: --{old} is deprecated and will be removed {until}. Use --{new} instead.", err=is_data)
+            given.print_deprecation(f"Warning: --{old} is deprecated and will be removed {until}. Use --{new} instead.")
 
 
 @click.command(
@@ -300,7 +300,7 @@ def _encoders(request: ProducerRequest, texts: Mapping[str, str], connection: Co
 
 def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> None:
     for complaint in plan.property_warnings("reader", texts, known):
-        click.echo(complaint, err=True)
+        print_message(complaint)
 
 
 def _parser(

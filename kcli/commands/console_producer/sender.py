@@ -18,10 +18,10 @@ from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.command_line import dry_runs, options
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.command_line.notices import warn
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.line_editor import Editor
 from kcli.errors import FAILED, Failure, Refused
+from kcli.printing import print_message
 from kcli.records.plan import console as plan
 from kcli.records.ranges.identity import Replaced, TopicIdentities
 from kcli.report import Report
@@ -120,12 +120,12 @@ class LineSender:
         """The dry run: parse standard input, and count its records. Raises Failure for an invalid line."""
         count = 0
         value = self._single_value
-        for line in standard_input.all_lines(self._lines.splitter, warn) if value is None else [value]:
+        for line in standard_input.all_lines(self._lines.splitter, print_message) if value is None else [value]:
             self._line_number += 1
             if record := self._parse(line):
                 count += 1
                 for warning in record.warnings:
-                    warn(warning)
+                    print_message(warning)
         self._count_left_out()
         return dry_runs.report([f"write {count_of(count, 'record')} to {self._topic}"])
 
@@ -141,14 +141,14 @@ class LineSender:
                     break
             self._close_editor()
             if self._is_stopping and (notice := transactions.abort()):
-                warn(notice)
+                print_message(notice)
                 self._read = self._sent + self._failed
             else:
                 transactions.finish()
         except Failure as failure:
             self._close_editor()
             if notice := transactions.abort():
-                warn(notice)
+                print_message(notice)
             else:
                 producer.flush()  # earlier lines are sent, as in Kafka
                 if not self._has_invalid_line and not isinstance(failure, Refused):
@@ -188,9 +188,9 @@ class LineSender:
 
     def _warn(self, text: str) -> None:
         if self._editor:
-            self._editor.say(text, warn)
+            self._editor.say(text, print_message)
         else:
-            warn(text)
+            print_message(text)
 
     def report(self) -> Report:
         data = {"topic": self._topic, "sent": self._sent, "failed": self._failed}
@@ -216,18 +216,18 @@ class LineSender:
         """Say why the run does not end yet. Called in a thread."""
         if count := self._unconfirmed:
             records = "1 record is" if count == 1 else f"{count} records are"
-            warn(f"{records} still to be sent: waiting for a broker. Ctrl-C gives up.")
+            print_message(f"{records} still to be sent: waiting for a broker. Ctrl-C gives up.")
 
     def _stopped_exit_code(self, stopped: Stopped) -> int:
         """Report the records that were lost by a second signal; return the exit code."""
         if self._failed:
-            warn(self._summary)
+            print_message(self._summary)
         return FAILED if self._report_unsent() or self._failed else stopped.exit_code
 
     def _report_unsent(self) -> int:
         if count := self._unconfirmed:
             records = "1 record was" if count == 1 else f"{count} records were"
-            warn(f"{records} not sent, as far as any broker has confirmed.")
+            print_message(f"{records} not sent, as far as any broker has confirmed.")
         return count
 
     def _send(self, producer: Producer, lines: list[bytes]) -> None:

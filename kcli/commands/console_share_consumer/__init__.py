@@ -63,12 +63,10 @@ def check_options(given: Given) -> None:
     for old, new in DEPRECATED.items():
         if given.has(old) and given.has(new):
             raise Usage(f"Options --{old} and --{new} cannot be specified together.")
-    # If the output is JSON, notices go to standard error.
-    is_json = given.values("output")[-1:] == ["json"]
     for old, new in DEPRECATED.items():
         if given.has(old):
             notice = f"Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."
-            click.echo(notice, err=is_json)
+            given.print_deprecation(notice)
 
 
 @click.command(

@@ -9,7 +9,6 @@ import click
 from kcli.client.admin import Admin
 from kcli.command_line import dry_runs, options
 from kcli.command_line.options import Given
-from kcli.command_line.printing import print_safely
 from kcli.commands.consumer_groups import delete, list_and_describe
 from kcli.commands.consumer_groups.reset import reset_offsets
 from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
@@ -19,6 +18,7 @@ from kcli.groups.connected import group_connection
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.resets import SCENARIOS
+from kcli.printing import print_message
 from kcli.report import Report
 
 EXAMPLES = """
@@ -83,7 +83,7 @@ def check_options(given: Given) -> None:
 
 def _check_reset(given: Given) -> None:
     if not shared.has_execute_or_dry_run(given) and not options.is_short_form_on_terminal():
-        print_safely(NO_EXECUTE, err=True)
+        print_message(NO_EXECUTE)
     shared.check_groups(given, "reset-offsets", "[all-groups], [group]")
     given.exclude(shared.EXCLUSIVE_SCENARIOS)
     if not (given.has("all-topics") or given.has("topic") or given.has("from-file")):

@@ -3,13 +3,13 @@
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY, Group
 from kcli.command_line import options, unknown
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import consumer_groups as render
 from kcli.groups.render import overview as overview_text
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
@@ -69,7 +69,7 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
         if refused.code == ErrorCode.LEADER_NOT_AVAILABLE and key in partitions
     }
     for line in unknown.error_lines(leaderless):
-        print_safely(line, err=True)
+        print_message(line)
     failures = unknown.error_lines({key: refused for key, refused in failed.items() if key not in leaderless})
     return Report("".join(text), document, failures)
 
@@ -77,9 +77,9 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
 def _print_state_note(group: Group) -> None:
     """Print what Kafka says about a group before its table. Raises Failure: the broker reports no state."""
     if group.state == EMPTY:
-        print_safely(render.no_members(group.id), err=True)
+        print_message(render.no_members(group.id))
     elif group.state in plan.REBALANCING:
-        print_safely(render.rebalancing(group.id), err=True)
+        print_message(render.rebalancing(group.id))
     elif group.state == UNKNOWN:
         raise Failure(f"Expected a valid consumer group state, but found '{group.state}'.")
 

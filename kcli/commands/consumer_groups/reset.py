@@ -11,7 +11,6 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import confirmation, unknown
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.printing import print_safely
 from kcli.errors import Refused
 from kcli.groups import lookup, reset_scope, results
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
@@ -20,6 +19,7 @@ from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
 from kcli.groups.reset_scenario import Offsets, ResetScenario
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
@@ -55,7 +55,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     plans: Resets = {name: plan.offset_resets(new_offsets[name], committed[name]) for name in committed}
     unknown_lines = unknown.error_lines(failed)
     for line in () if has_own_view else _skipped_records(admin, without_record, plans):
-        print_safely(line, err=True)
+        print_message(line)
     preview = render.reset_preview(plans, as_table=has_own_view)
     failures: tuple[str, ...] = ()
     if request.execute and any(plans.values()):
@@ -67,7 +67,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     if not request.execute:
         for name in states:
             before = "a reset" if has_own_view else "--execute"
-            print_safely(f"Group '{name}' has members. They have to be stopped before {before}.", err=True)
+            print_message(f"Group '{name}' has members. They have to be stopped before {before}.")
     several = request.all_groups or len(names) > 1
     # Kafka prints the heading also if all groups were refused, and scripts may rely on it.
     refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())

@@ -17,6 +17,7 @@ from kcli.commands.copy.journal import CopyState
 from kcli.commands.copy.plan import Route
 from kcli.commands.copy.render import CopyPlan, CopyResult
 from kcli.errors import ClusterChanged, Failure, Setup, Unreachable
+from kcli.printing import print_message
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.identity import Replaced
 from kcli.records.ranges.offset_range import Bounds, OffsetRange, total
@@ -71,7 +72,7 @@ class CopyRun:
     def __init__(self, request: CopyRequest, stack: ExitStack) -> None:
         self._request, self._stack = request, stack
         self._bar = stack.enter_context(ReadProgressBar())
-        source, target, notice = request.source.connection, request.target.connection, self._bar.notice
+        source, target, notice = request.source.connection, request.target.connection, print_message
         self._source = stack.enter_context(RangeSource(source, committed=request.committed, notice=notice))
         self._keys = self._source.partitions(request.names, request.partitions)
         with options.open_admin(source) as admin:
@@ -108,7 +109,7 @@ class CopyRun:
         if earlier is None and not request.restart:
             self._ask_if_copied_before(copy_plan)
         for line in (*lines, *copy_plan.warnings):
-            self._bar.notice(line)
+            print_message(line)
         confirm_size(copy_plan.estimate, yes=request.yes)
         # A question may have waited for long.
         self._check_unchanged(state.read, state.written)
@@ -170,7 +171,7 @@ class CopyRun:
         if text not in self._warnings:
             self._warnings.append(text)
             if self._is_copying:
-                self._bar.notice(text)
+                print_message(text)
 
     def _plan_creations(self) -> dict[str, topics.Creation]:
         """By target. One with several sources is made like the first."""
@@ -247,7 +248,7 @@ class CopyRun:
             if any(topics.has_record(self._source, _of(route, copy_plan.ranges), record) for record in records):
                 consequences.append(render.copied_before(route))
             elif records:
-                self._bar.notice(render.not_empty(route.target))
+                print_message(render.not_empty(route.target))
         if consequences:
             confirmation.require_confirmation(
                 consequences, "Copy records a second time?", yes=self._request.yes, where=self._request.target.name

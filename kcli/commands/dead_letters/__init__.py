@@ -16,6 +16,7 @@ from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.letters import LetterTopic, Selection
 from kcli.commands.dead_letters.replay import Replay, ReplayRules
 from kcli.errors import Usage
+from kcli.printing import print_message
 from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import options as range_options
@@ -154,7 +155,7 @@ def command(connection: Connection, typed: SelectionOptions, yes: bool) -> Repor
     """
     decoder = record_decoder(connection)
     selection = _selection(typed, decoder)
-    with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=bar.notice) as source:
+    with ReadProgressBar() as bar, RangeSource(connection, committed=True, notice=print_message) as source:
         letters = LetterTopic(source, selection, bar, yes=yes)
         with options.open_admin(connection) as admin:
             journal = letters.journal(admin)

@@ -9,6 +9,7 @@ from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.commands.dead_letters.journal import ReplayJournal
 from kcli.commands.dead_letters.plan import Letter, LetterFilter, Position
 from kcli.errors import Failure, few_of
+from kcli.printing import print_message
 from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.offset_range import Bounds, OffsetRange, ReadProgress, total
@@ -51,7 +52,7 @@ class LetterTopic:
         self.unmatched = 0
         self.unreadable: dict[OffsetRange, str] = {}
         for line in source.open_transactions(keys):
-            bar.notice(line)
+            print_message(line)
         if not selection.positions:
             confirm_size(total(source.estimate(self._ranges).values()), yes=yes)
 

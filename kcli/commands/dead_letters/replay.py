@@ -16,6 +16,7 @@ from kcli.commands.dead_letters.origins import Origins
 from kcli.commands.dead_letters.plan import Letter
 from kcli.commands.dead_letters.render import Reason, ReplayResult
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli.records.plan.dead_letter_headers import attempts
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource
@@ -48,15 +49,17 @@ class Replay:
         self._selection, self._rules, self._stack, self._yes = selection, rules, stack, yes
         self._bar = bar = stack.enter_context(ReadProgressBar())
         admin = stack.enter_context(options.open_admin(connection))
-        source = stack.enter_context(RangeSource(connection, committed=True, notice=bar.notice))
+        source = stack.enter_context(RangeSource(connection, committed=True, notice=print_message))
         cluster = stack.enter_context(
-            RangeSource(connection, committed=False, notice=bar.notice, identity=source.identity)
+            RangeSource(connection, committed=False, notice=print_message, identity=source.identity)
         )
         self._letters = LetterTopic(source, selection, bar, yes=yes)
         self._journal = self._letters.journal(admin)
-        self._origins = Origins(cluster, admin, bar.notice)
+        self._origins = Origins(cluster, admin, print_message)
         self._newer_values = NewerValues(cluster, self._origins, bar, self._records_for_compacted_origins)
-        self._delivery = stack.enter_context(closing(Delivery(connection, source.identity, self._journal, bar.notice)))
+        self._delivery = stack.enter_context(
+            closing(Delivery(connection, source.identity, self._journal, print_message))
+        )
 
     def dry_run(self) -> Report:
         self._load_journal()

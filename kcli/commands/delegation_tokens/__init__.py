@@ -19,6 +19,7 @@ from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.delegation_tokens import render
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli.report import Report
 
 EXAMPLES = """
@@ -111,7 +112,7 @@ def command(admin: Admin, action: str, request: TokensRequest) -> Report:
         return _create(admin, owners, renewers, request.max_life_time_period, dry_run=request.dry_run)
     if action == "describe":
         owner_text = f"owners: {render.names(owners)}" if owners else "current user."
-        options.print_notice(f"Calling describe token operation for {owner_text}")
+        print_message(f"Calling describe token operation for {owner_text}", on_stdout=True)
         tokens = admin.describe_delegation_tokens(owners or None)
         return Report(render.described(tokens, _format_time), {"tokens": list(map(render.data, tokens))})
     period = request.renew_time_period if action == "renew" else request.expiry_time_period
@@ -125,7 +126,7 @@ def _create(admin: Admin, owners: list[str], renewers: list[str], lifetime_ms: i
         return Report(
             f"This would create a token with {parameters}\n{NOTHING_CHANGED}", {"changed": False, "token": None}
         )
-    options.print_notice(f"Calling create token operation with {parameters}")
+    print_message(f"Calling create token operation with {parameters}", on_stdout=True)
     token = admin.create_delegation_token(owners[0] if owners else None, renewers, lifetime_ms)
     return Report(render.created(token, _format_time), {"changed": True, "token": render.data(token)})
 
@@ -141,7 +142,7 @@ def _change_expiry(
         return Report(text + NOTHING_CHANGED, {"changed": False, "expiresMs": token.expires_ms})
     name = "renew-time-period" if action == "renew" else "expire-time-period"
     named = f"token-id :{token_id}" if hmac is None else f"hmac :{hmac}"
-    options.print_notice(f"Calling {action} token operation with {named} , {name} :{period_ms}")
+    print_message(f"Calling {action} token operation with {named} , {name} :{period_ms}", on_stdout=True)
     hmac = _find_token(admin, None, token_id).hmac if hmac is None else hmac
     send_request = admin.renew_delegation_token if action == "renew" else admin.expire_delegation_token
     expires_ms = send_request(_decode_hmac(hmac), period_ms)

@@ -13,6 +13,7 @@ import click
 from kcli.command_line import argparse4j
 from kcli.commands.docker_wrapper import plan
 from kcli.errors import Failure
+from kcli.printing import print_result
 
 FILE = "server.properties"
 MISSING_SETTINGS = (
@@ -29,13 +30,13 @@ def command() -> None:
 def configure() -> None:
     """Print shell commands that set further variables, derived from the given ones."""
     for line in plan.shell_commands(os.environ, _read):
-        click.echo(line)
+        print_result(line)
 
 
 @command.command(examples="kcli docker-wrapper properties > server.properties")
 def properties() -> None:
     """Print the settings that the variables define."""
-    click.echo(plan.server_properties(os.environ, "", ""))
+    print_result(plan.server_properties(os.environ, "", ""))
 
 
 @command.command(examples="kcli docker-wrapper setup -D /etc/kafka/docker -M /mnt/shared/config -F /opt/kafka/config")

@@ -14,13 +14,13 @@ import click
 from kcli.client.connection import Connection
 from kcli.command_line import options, suggestions
 from kcli.command_line.options import Given
-from kcli.command_line.printing import terminal_columns
 from kcli.commands.doctor import fixes
 from kcli.doctor import plan, render
 from kcli.doctor.model import NOTE, EarlierSnapshots, Snapshot
 from kcli.doctor.plan import capacity
 from kcli.doctor.snapshot import take_snapshot
 from kcli.errors import Usage
+from kcli.printing import terminal_columns
 from kcli.report import Report
 from kcli.text import spelling
 

@@ -7,10 +7,10 @@ import click
 
 from kcli.command_line import suggestions
 from kcli.command_line.confirmation import ask
-from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
 from kcli.errors import SUCCESS, Failure, Usage
+from kcli.printing import print_message, print_result, terminal_columns
 
 
 def require_terminal() -> None:
@@ -25,10 +25,10 @@ def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, ye
     for finding in findings:
         if not finding.fixable:
             continue
-        print_safely("\n".join(finding_lines(finding, cluster_options, terminal_columns())))
+        print_result("\n".join(finding_lines(finding, cluster_options, terminal_columns())))
         if yes or ask("Run this?", err=False):
             successes += [_run([*words, *suggestions.cluster_options(private=True)]) for words in finding.commands]
-        print_safely("")
+        print_result("")
     return successes
 
 
@@ -39,8 +39,8 @@ def _run(words: Sequence[str]) -> bool:
         with root.command.make_context("kcli", [*words], obj=root.obj) as context:
             exit_code = root.command.invoke(context)
     except Failure as failure:
-        print_safely(suggestions.failure_text(failure), err=True)
+        print_message(suggestions.failure_text(failure))
         return False
     if exit_code not in (None, SUCCESS):
-        print_safely(f"The command ended with exit code {exit_code}.", err=True)
+        print_message(f"The command ended with exit code {exit_code}.")
     return exit_code in (None, SUCCESS)

@@ -22,6 +22,7 @@ from kcli.command_line.confirmation import Prompt
 from kcli.commands.features import render
 from kcli.commands.features.levels import JOURNAL, FeatureLevels
 from kcli.errors import Failure, Usage
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.server_files import render as levels_render
 
@@ -148,7 +149,7 @@ def _requested_levels(action: str, levels: LevelOptions) -> dict[str, int]:
         )
     rows = []
     if levels.metadata is not None:
-        options.print_notice(render.DEPRECATED)
+        print_message(render.DEPRECATED, on_stdout=True)
         rows.append((plan.METADATA_VERSION, features.release_levels(levels.metadata)[0].level))
     return plan.requested_levels(action, [*rows, *map(plan.parse_level, levels.feature)])
 

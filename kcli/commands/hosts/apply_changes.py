@@ -13,7 +13,6 @@ import kcli
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client import admin as admin_client
 from kcli.cluster.cluster_health import describe_quorum
-from kcli.command_line import options
 from kcli.commands.hosts import render, voter_changes
 from kcli.commands.hosts.cluster_client import connection, query_unknown_brokers
 from kcli.commands.hosts.model import (
@@ -36,6 +35,7 @@ from kcli.commands.hosts.sessions import Sessions
 from kcli.commands.hosts.ssh import parallel
 from kcli.commands.hosts.survey import survey
 from kcli.errors import Failure, few_of
+from kcli.printing import print_message
 
 if TYPE_CHECKING:
     from kcli.commands.hosts.ssh.program_archive import Archive, Program
@@ -209,7 +209,7 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
         if not changes.silent:
             to_restart = _restart(sessions, to_restart, changes.states, timeout_s)
     if changes.silent:
-        options.print_notice(f"The other hosts do not change while {few_of(changes.silent)} does not answer.")
+        print_message(f"The other hosts do not change while {few_of(changes.silent)} does not answer.", on_stdout=True)
         return ()
     return tuple(
         f"{host.name} still runs with its old settings or program: without it there is no majority of controllers. "

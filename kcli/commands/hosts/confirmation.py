@@ -9,6 +9,7 @@ from kcli.command_line import options
 from kcli.command_line.confirmation import require_confirmation
 from kcli.commands.hosts.description_file import file_option
 from kcli.errors import INTERRUPTED, Failure
+from kcli.printing import print_message
 
 OPTIONS = (
     options.dry_run,
@@ -29,7 +30,7 @@ def confirm(text: str, *, yes: bool) -> None:
     """Show the planned changes and ask; with --yes, only show them. Raises Failure, Setup: the user does not agree."""
     require_confirmation([text.rstrip("\n")], "Do that?", yes=yes)
     if yes:
-        options.print_notice(text.rstrip("\n"))
+        print_message(text.rstrip("\n"), on_stdout=True)
 
 
 @contextlib.contextmanager

@@ -16,6 +16,7 @@ from kcli.commands.hosts.plan.lost_partitions import partitions_on
 from kcli.commands.hosts.sessions import approve_change
 from kcli.errors import SUCCESS, Failure
 from kcli.files import user_folders
+from kcli.printing import print_message
 
 EXAMPLES = """
     kcli hosts drain h2 --throttle 50MB
@@ -43,7 +44,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     bootstrap = ["--bootstrap-server", node_settings.bootstrap_servers(other_nodes)]
     topics = describe_topics(other_nodes)
     if topics is not None and not partitions_on(topics, host.brokers)[0]:
-        options.print_notice(f"{name} holds no partitions.")
+        print_message(f"{name} holds no partitions.", on_stdout=True)
         return SUCCESS
     brokers = list(map(str, host.brokers))
     if dry_run:
@@ -55,7 +56,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     with admin_client.connect(connection(cluster, without=host.brokers)) as admin:
         moves = admin.list_partition_reassignments()
     if moves and os.path.exists(plan_file):
-        options.print_notice("It was started before, and is resumed.")
+        print_message("It was started before, and is resumed.", on_stdout=True)
         if exit_code := run_kcli(["reassign", "apply", plan_file, *common_options]):
             return exit_code
     words = ["reassign", "drain", *brokers, "--plan-file", plan_file, "--execute", *["--yes"] * yes]

@@ -11,6 +11,7 @@ from kcli.commands.hosts.plan import import_properties
 from kcli.commands.hosts.plan.description import new_description
 from kcli.errors import Failure
 from kcli.files import documents, yaml_edits
+from kcli.printing import print_message, print_result
 
 INIT_EXAMPLES = """
     kcli hosts init h1 h2 h3 > cluster.yaml
@@ -38,7 +39,7 @@ def init(names: Sequence[str], cores: int) -> None:
 
     text = new_description(names, new_id(), cores)
     documents.check(yaml.safe_load(text), "hosts", "The description")
-    click.echo(text, nl=False)
+    print_result(text, nl=False)
 
 
 @click.command("import", cls=argparse4j.Tool, examples=IMPORT_EXAMPLES)
@@ -60,9 +61,9 @@ def import_(files: Sequence[str], cluster_id: str | None) -> None:
         is_new=cluster_id is None,
     )
     documents.check(document, "hosts", "The description")
-    click.echo(import_properties.format_description(document, yaml_edits.flow_text), nl=False)
+    print_result(import_properties.format_description(document, yaml_edits.flow_text), nl=False)
     for note in notes:
-        click.echo(note, err=True)
+        print_message(note)
 
 
 def _read_file(argument: str) -> import_properties.File:
@@ -77,5 +78,5 @@ def _read_file(argument: str) -> import_properties.File:
     except BadProperties as error:
         raise Failure(f"{path}, line {error.line}: {error}") from error
     if note := encoding_note(settings, path):
-        click.echo(note, err=True)
+        print_message(note)
     return import_properties.File(path, host, settings)

@@ -17,6 +17,7 @@ from kcli.commands.hosts.results import report_results
 from kcli.commands.hosts.sessions import approve_change, connect
 from kcli.commands.hosts.ssh import openssh, parallel
 from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.printing import print_message
 from kcli.report import Report
 
 COPY_S = 3600.0
@@ -78,7 +79,7 @@ def logs(names: Sequence[str], follow: bool, count: int, path: str) -> int:
 
     report = _run_on_hosts(choose_hosts(read_cluster(path), names), tail_command, is_text=True)
     for failure in report.failures:
-        click.echo(failure, err=True)
+        print_message(failure)
     return FAILED if report.failures else SUCCESS
 
 
@@ -97,7 +98,7 @@ class _Output:
                     return
                 if self._is_text:
                     prefix = f"{host:{self._width}}  ".encode() if self._width else b""
-                    click.echo(prefix + line.rstrip(b"\n"), err=stream == "stderr")
+                    click.echo(prefix + line.rstrip(b"\n"), err=stream == "stderr")  # noqa: TID251 - bytes
                 else:
                     self.lines[host][stream].append(line.decode(errors="replace").rstrip("\n"))
 

@@ -3,13 +3,12 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-import click
-
 from kcli.commands.hosts.model import KAFKA, Host, HostFindings, HostsCluster, HostState
 from kcli.commands.hosts.plan import checks
 from kcli.commands.hosts.sessions import Sessions
 from kcli.commands.hosts.ssh import parallel
 from kcli.errors import Failure
+from kcli.printing import print_message
 from kcli_protocol.properties import format_properties
 
 
@@ -95,6 +94,6 @@ def _check_settings(cluster: HostsCluster) -> None:
 
     members = [member for host in cluster.hosts for member in host.members]
     for line in unknown_node_settings({name: value for member in members for name, value in member.settings.items()}):
-        click.echo(line.removeprefix("--config "), err=True)
+        print_message(line.removeprefix("--config "))
     for member in members if cluster.server != KAFKA else ():
         storage.parse_node(format_properties(member.settings), f"the settings of node {member.node.id}")

@@ -11,6 +11,7 @@ from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import read_cluster
 from kcli.commands.hosts.sessions import connect
 from kcli.manifests.option import manifest_option
+from kcli.printing import print_message
 from kcli.report import Report
 
 if TYPE_CHECKING:
@@ -39,7 +40,9 @@ def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "I
         if changes:
             confirm(changes.text, yes=yes)
         else:
-            options.print_notice(f"Nothing to change.\n{render.unknown_brokers(changes.unknown_brokers)}".rstrip("\n"))
+            print_message(
+                f"Nothing to change.\n{render.unknown_brokers(changes.unknown_brokers)}".rstrip("\n"), on_stdout=True
+            )
         with resumable(COMMAND):
             failures = apply_changes.apply(sessions, changes, timeout_s, COMMAND)
         bootstrap = bootstrap_servers(sessions.cluster.nodes)

@@ -17,6 +17,7 @@ from kcli.command_line.options import LONG, Given
 from kcli.commands.jmx import render
 from kcli.errors import SUCCESS, Failure, Refused, Unreachable, Usage
 from kcli.perf.java_dates import format_local_time
+from kcli.printing import print_message, print_result
 
 EXAMPLES = """
     kcli jmx --object-name kafka.server:type=ReplicaManager,name=LeaderCount --one-time
@@ -105,12 +106,12 @@ def command(
     if not keys:
         return SUCCESS
     if report_format not in render.FORMATS[1:]:
-        click.echo(render.header(keys), nl=False)
+        print_result(render.header(keys), nl=False)
     once = one_time == "true" or reporting_interval < 0
     while True:
         now_ms = options.now_ms()
         time_text = str(now_ms) if date_format is None else format_local_time(now_ms, date_format)
-        click.echo(render.row(time_text, {key: values.get(key, "") for key in keys}, report_format), nl=False)
+        print_result(render.row(time_text, {key: values.get(key, "") for key in keys}, report_format), nl=False)
         if once:
             return SUCCESS
         time.sleep(reporting_interval / 1000)
@@ -123,7 +124,7 @@ def _find_address(connection: Connection, node: int | None) -> plan.JmxAddress:
         brokers = admin.describe_cluster().brokers
         broker = plan.choose_broker(brokers, node)
         if node is None and len(brokers) > 1:
-            click.echo(f"This is broker {broker.id} of {len(brokers)}. For another one: --node ID", err=True)
+            print_message(f"This is broker {broker.id} of {len(brokers)}. For another one: --node ID")
         resource = ConfigResource("broker", str(broker.id))
         settings = admin.describe_configs([resource], [plan.LISTENER])[resource]
     if isinstance(settings, Refused):

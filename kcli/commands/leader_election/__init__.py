@@ -18,6 +18,7 @@ from kcli.command_line.suggestions import failure_text
 from kcli.commands.leader_election import plan, render
 from kcli.errors import Failure, Refused, Usage
 from kcli.files import documents
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
@@ -62,8 +63,7 @@ def check_options(given: Given) -> None:
     if given.has("admin.config"):
         if given.has("command-config"):
             raise Usage("Options admin.config and command-config cannot be used together")
-        notice = options.deprecation_notice("admin.config", "command-config")
-        click.echo(notice, err=given.values("output")[-1:] not in ([], ["text"]))
+        given.print_deprecation(options.deprecation_notice("admin.config", "command-config"))
 
 
 @click.command(
@@ -130,7 +130,7 @@ def command(
     if not (dry_run or batch_size):
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
     for line in render.skipped(preview):
-        click.echo(line, err=True)
+        print_message(line)
     answers = dict[TopicPartition, Refused | None](plan.unknown_partitions(topics, keys or ()))
     if dry_run:
         text = render.elected(election_type, answers) + render.preview(election_type, preview)
@@ -168,7 +168,7 @@ def _elect(admin: Admin, election_type: str, keys: tuple[TopicPartition, ...] | 
         if refused.code not in FAILURES:
             raise
         # Kafka prints it on both streams.
-        options.print_notice(FAILURES[refused.code])
+        print_message(FAILURES[refused.code], on_stdout=True)
         raise Failure(FAILURES[refused.code]) from refused
 
 

@@ -13,6 +13,7 @@ from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.log_dirs import plan, render
 from kcli.errors import Failure, Unreachable
+from kcli.printing import print_message
 from kcli.report import Report
 
 EXAMPLES = """
@@ -55,7 +56,7 @@ def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: s
     """
     brokers = plan.brokers(broker_list or "", [broker.id for broker in admin.describe_cluster().brokers])
     if describe:
-        options.print_notice(render.QUERYING)
+        print_message(render.QUERYING, on_stdout=True)
     directories, unreachable = _describe_log_dirs(admin, brokers, remote=describe)
     if unreachable and (describe or not directories):
         raise next(iter(unreachable.values()))

@@ -9,7 +9,6 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.command_line.printing import print_safely
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
 from kcli.commands.manifest.plan.update import Update
@@ -36,6 +35,7 @@ from kcli.manifests.notation import names
 from kcli.manifests.plan import diff
 from kcli.manifests.plan.pruning import EXPORT_COMMENT
 from kcli.manifests.settings_catalog import catalog
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.topics.plan.selection import topic_matcher
 
@@ -95,7 +95,7 @@ def export(
     state, notes = _read(admin, scope)
     document = document_of(state, scope, catalog().releases)
     for note in notes:
-        print_safely(note, err=True)
+        print_message(note)
     return Report(render.yaml_text(document, [EXPORT_COMMENT, SCOPE_COMMENT, *notes]), document)
 
 

@@ -18,6 +18,7 @@ from kcli.manifests.journal import DONE, JOURNAL, RUNNING, Run, Task
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, TOPICS, Plan, Resource
 from kcli.manifests.plan.undo import moved_topics, plan_undo, without_losses
+from kcli.printing import print_message
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.options import with_pace_options
 from kcli.report import Report
@@ -75,7 +76,7 @@ def undo(
         if run is None:
             data = render.plan_data(UNDO, target.cluster_id, Plan({}, ())) | render.result_data(DONE)
             return Report(change_history.NOTHING_CHANGED, data)
-        options.print_notice(f"To be undone: {_line(run)}")
+        print_message(f"To be undone: {_line(run)}", on_stdout=True)
         plan = applying.validated(admin, lambda: _plan(target, run, mode))
         report = applying.carry_out(target, Job(Task(UNDO, run.id, undoes=run.id), plan, {}, {}), mode)
         # A run that is still recorded as running was killed, and has left its throttles.

@@ -8,9 +8,9 @@ import click
 from kcli.client.connection import target
 from kcli.command_line import argparse4j, options
 from kcli.command_line.jopt_simple import Given
-from kcli.command_line.printing import print_safely
 from kcli.commands.metadata_shell.session import Session
 from kcli.errors import FAILED, Setup, Usage
+from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 EXAMPLES = """
@@ -55,10 +55,10 @@ def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -
         path = _latest_local()
         _print_source(path)
     if not words:
-        print_safely("Loading...")
+        print_result("Loading...")
     metadata = read(path)
     for problem in metadata.troubles:
-        print_safely(problem, err=True)
+        print_message(problem)
     root = metadata_tree.image_tree(metadata.image, metadata.unsaid)
     code = FAILED if metadata.troubles else 0
     if not words:
@@ -78,11 +78,11 @@ def _print_source(path: str) -> None:
     """Print which cluster's log is read by default: other commands may use another cluster."""
     from kcli.cluster import default_cluster
 
-    print_safely(f"This is the metadata log of the local cluster, in {path}.", err=True)
+    print_message(f"This is the metadata log of the local cluster, in {path}.")
     with suppress(Setup):  # commands that connect report problems with the contexts
         current = target.connection(None, None)
         if not default_cluster.listens_at(current.bootstrap):
-            print_safely(f"Other commands use the cluster at {current.named} now.", err=True)
+            print_message(f"Other commands use the cluster at {current.named} now.")
 
 
 def _latest_local() -> str:

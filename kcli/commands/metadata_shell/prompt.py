@@ -7,9 +7,9 @@ import sys
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from kcli.command_line.printing import print_safely
 from kcli.commands.metadata_shell.session import Exit, Session
 from kcli.files import line_history
+from kcli.printing import print_result
 from kcli.server_files.metadata_node import MetadataDirectory
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ HISTORY = "metadata-shell-history"
 
 def run(root: MetadataDirectory) -> None:
     """Run the lines from a terminal or a pipe, up to the end of the input."""
-    print_safely("Starting...\n[ Kafka Metadata Shell ]")
+    print_result("Starting...\n[ Kafka Metadata Shell ]")
     if _is_terminal():
         session = Session(root, typed=True, width=lambda: shutil.get_terminal_size().columns)
         read_line: Callable[[], str] = _editor(session).prompt
@@ -33,7 +33,7 @@ def run(root: MetadataDirectory) -> None:
             sys.stdin.reconfigure(errors="surrogateescape")
     while True:
         try:
-            print_safely(session.line(read_line()).text, nl=False)
+            print_result(session.line(read_line()).text, nl=False)
         except KeyboardInterrupt:
             if read_line == _next_line:
                 raise
@@ -47,7 +47,7 @@ def _is_terminal() -> bool:
 
 
 def _next_line() -> str:
-    print_safely(PROMPT, nl=False)
+    print_result(PROMPT, nl=False)
     line = sys.stdin.readline()
     if not line:
         raise EOFError

@@ -5,7 +5,6 @@ import os
 import click
 
 from kcli.command_line import options
-from kcli.command_line.printing import print_safely, terminal_columns
 from kcli.commands.perf import render
 from kcli.commands.perf.max_rate.curve import draw_curve
 from kcli.commands.perf.max_rate.render import search_text
@@ -13,6 +12,7 @@ from kcli.commands.perf.plan import compare_runs, compare_searches
 from kcli.commands.perf.stored_results import MAX_TOOL, load_result
 from kcli.errors import Setup
 from kcli.perf.plot import draw, stored_latencies
+from kcli.printing import print_result, terminal_columns
 from kcli.report import Report
 
 LATENCY_BARS = ("avg", "p50", "p90", "p95", "p99", "p999", "max")
@@ -57,7 +57,7 @@ def plot(file: str, png: str | None) -> None:
     run = load_result(file)
     if run["tool"] == MAX_TOOL:
         if png is None:
-            print_safely(search_text(run, terminal_columns()), nl=False)
+            print_result(search_text(run, terminal_columns()), nl=False)
         else:
             draw_curve(run, png)
         return
@@ -66,12 +66,12 @@ def plot(file: str, png: str | None) -> None:
         return
     rates = [row["bytes"] / (1 << 20) / row["elapsed_ms"] * 1000 for row in run["series"] if row["elapsed_ms"]]
     seconds = run["elapsed_ms"] / 1000
-    click.echo(render.plot(rates, f"{file}: MB/s over {render.number(seconds)} s", "MB/s"), nl=False)
+    print_result(render.plot(rates, f"{file}: MB/s over {render.number(seconds)} s", "MB/s"), nl=False)
     if any(longest_ms := [row.get("max_ms", 0.0) for row in run["series"] if row["elapsed_ms"]]):
-        click.echo("\n" + render.plot(longest_ms, "The longest latency of each interval", "ms"), nl=False)
+        print_result("\n" + render.plot(longest_ms, "The longest latency of each interval", "ms"), nl=False)
     latency = {name: value for name, value in run.get("latency_ms", {}).items() if value is not None}
     if latency:
         if (histogram := stored_latencies(run, file)).records:
             latency["p90"] = histogram.percentiles((0.9,))[0]
         bars = {name: latency[name] for name in LATENCY_BARS if name in latency}
-        click.echo("\n" + render.bars(bars, "Latency, ms"), nl=False)
+        print_result("\n" + render.bars(bars, "Latency, ms"), nl=False)

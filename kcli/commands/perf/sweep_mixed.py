@@ -22,6 +22,7 @@ from kcli.perf import render as kafka_render
 from kcli.perf.disk_use import Writing
 from kcli.perf.limits import ENDLESS, Limits, limits_data, with_checks, with_complaints
 from kcli.perf.producer_run import OWN_TOPIC, ProducerLoad, ProducerRun
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.quantities import plain_setting
 from kcli_protocol.records.batch import CODECS
@@ -116,7 +117,7 @@ def sweep(
     with stop_on_signals():
         for number, (codec, run_acks, size) in enumerate(combinations, 1):
             name = f"{codec}, acks {run_acks}, batch.size {size}"
-            options.print_notice(f"{number} of {runs}: {name}")
+            print_message(f"{number} of {runs}: {name}", on_stdout=True)
             client_settings = {"client.id": CLIENT_ID} | dict(connection.settings)
             client_settings |= {"compression.type": codec, "acks": run_acks, "batch.size": str(size)}
             settings = ProducerSettings.of(client_settings)
@@ -124,7 +125,7 @@ def sweep(
             load = ProducerLoad(
                 [topic], room.limit(records, runs), values, interval_ms=INTERVAL_MS, duration_ms=limits.duration_ms
             )
-            bar = progress.ProgressBar(records, options.print_notice, limits.duration_ms)
+            bar = progress.ProgressBar(records, limits.duration_ms)
             run = ProducerRun(
                 load,
                 connection._replace(settings=client_settings),
@@ -198,7 +199,7 @@ def mixed(
     writing = Writing(records, record_size, throughput, limits.duration_ms, settings.codec != 0)
     room = disk_check.check_room(connection, [topic or OWN_TOPIC], writing)
     topic = topic or _create_topic(connection)
-    bar = progress.ProgressBar(records, options.print_notice, limits.duration_ms)
+    bar = progress.ProgressBar(records, limits.duration_ms)
     with stop_on_signals():
         run = produce_and_consume_run.ProduceAndConsumeRun(
             topic,

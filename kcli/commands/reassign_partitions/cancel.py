@@ -9,10 +9,11 @@ from kcli.client.model import Reassignment
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, options
 from kcli.errors import Failure
+from kcli.printing import print_result
 from kcli.reassignments import queries, render, render_batches, stopping
 from kcli.reassignments.journal import recent_entries, record_cancellation
 from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
-from kcli.reassignments.output import print_text, with_kafka_errors
+from kcli.reassignments.output import with_kafka_errors
 from kcli.reassignments.plan.partition_status import log_dir_statuses, replicas_if_cancelled
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, release_entries
@@ -43,7 +44,7 @@ def cancel(
         cancel_log_dir_moves(admin, present_directories, timeout_ms, is_shown=True)
         data["logDirMoves"] = render.log_dir_moves_data(present_directories)
     else:
-        print_text(render.NO_MOVES if not preserve_throttles else f"{render.NO_MOVES}\n")
+        print_result(render.NO_MOVES if not preserve_throttles else f"{render.NO_MOVES}\n", nl=False, text_only=True)
     if preserve_throttles:
         return Report("", data)
     replicas = {broker for move in moves for broker in move.replicas}
@@ -97,7 +98,7 @@ def _cancel_reassignments(
         return data, f"{render.not_cancelled(refused)}\n"
     if active:
         record_cancellation(admin.describe_cluster(controllers=controllers).id, keys)
-    print_text(render.cancelled(active))
+    print_result(render.cancelled(active), nl=False, text_only=True)
     return data, ""
 
 

@@ -11,10 +11,10 @@ from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, Reas
 from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, Usage
+from kcli.printing import print_result
 from kcli.reassignments import render
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
-from kcli.reassignments.output import print_text
 from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.plan.disk_order import order_by_disks
 from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
@@ -122,11 +122,11 @@ def _show_and_execute(
         Copy(move.key, None, frozenset(), 0, move.size, rates.get(move.key, 0), frozenset({move.broker}))
         for move in moves
     ]
-    print_text(_preview_text(title, _costs(copies, apply_options), changes))
+    print_result(_preview_text(title, _costs(copies, apply_options), changes), nl=False, text_only=True)
     # A run warns by itself, with the present write rates.
     if apply_options.throttle > 0 and not plan_options.is_carried_out:
         for warning in throttle_warnings(copies, apply_options.throttle):
-            print_text(f"\nWarning: {warning}\n")
+            print_result(f"\nWarning: {warning}\n", nl=False, text_only=True)
     plan = ReassignmentPlan(order.targets, cluster.cluster_id, former, cordons).for_topics(cluster.topic_ids)
     data = {"action": action, "directories": [_change_data(change) for change in changes]}
     return write_and_execute(admin, plan, data, plan_options)

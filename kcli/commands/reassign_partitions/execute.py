@@ -10,13 +10,13 @@ from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, ConfigKey, ReassignmentPlan, RecordedReassignment, TargetReplicas
 from kcli.command_line import dry_runs, suggestions
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, few_of
+from kcli.printing import print_message, print_result
 from kcli.reassignments import journal, queries, render
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.log_dir_moves import move_log_dirs
 from kcli.reassignments.model import MAX_DISK, Replicas
-from kcli.reassignments.output import PlainFailure, print_text
+from kcli.reassignments.output import PlainFailure
 from kcli.reassignments.plan import checks, disk_order, throttle_claims, throttles
 from kcli.reassignments.plan.entries import continuation, resumed_entry, unreleased_claims
 from kcli.reassignments.plan.partition_status import LogDirs, current_targets, replica_sizes, replicas_if_cancelled
@@ -69,7 +69,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
     if options.dry_run:
         return dry_runs.report(render.planned_moves(plan.targets, replicas))
     current = current_targets(plan.targets, replicas, log_dirs)
-    print_text(render.before(current))
+    print_result(render.before(current), nl=False, text_only=True)
     if options.throttle >= 0:
         warn_of_write_rates(admin, throttles.replication_routes(moves, plan.targets, replicas), options.throttle)
     values = _throttle_values(plan, moves, replicas, options)
@@ -112,7 +112,7 @@ def execute(admin: Admin, plan: ReassignmentPlan, options: ExecuteOptions) -> Re
             is_throttled = max(options.throttle, options.log_dir_throttle) >= 0
             advice = render.partly_started(started, throttled=is_throttled, rollback_command=rollback)
         return Report(f"{render.not_started(refused)}\n", data, failed=True, advice=advice)
-    print_text(render.started([*responses]))
+    print_result(render.started([*responses]), nl=False, text_only=True)
     if plan.directories:
         move_log_dirs(admin, plan.directories, options.timeout_ms)
     return Report("", data)
@@ -158,8 +158,8 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
     uses = disk_order.disk_uses(plan.targets, replicas, sizes, log_dirs)
     if full_disks := disk_order.overfilled_at_once(uses, spaces, max_disk):
         described = few_of([disk.describe(max_disk) for disk in full_disks], "; ")
-        print_safely(f"Warning: with all moves at once, {described}.", err=True)
-        print_safely("'kcli reassign apply' starts each move only when its disk has room.", err=True)
+        print_message(f"Warning: with all moves at once, {described}.")
+        print_message("'kcli reassign apply' starts each move only when its disk has room.")
 
 
 def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
@@ -204,12 +204,12 @@ def _set_throttles(
     admin: Admin, values: Mapping[ConfigKey, str], options: ExecuteOptions, alive: Collection[int]
 ) -> None:
     if options.throttle >= 0 or options.log_dir_throttle >= 0:
-        print_text(render.KEEP_VERIFYING)
+        print_result(render.KEEP_VERIFYING, nl=False, text_only=True)
     set_throttles(admin, values, alive)
     if options.throttle >= 0:
-        print_text(render.throttled("inter-broker", options.throttle))
+        print_result(render.throttled("inter-broker", options.throttle), nl=False, text_only=True)
     if options.log_dir_throttle >= 0:
-        print_text(render.throttled("replica-alter-dir", options.log_dir_throttle))
+        print_result(render.throttled("replica-alter-dir", options.log_dir_throttle), nl=False, text_only=True)
 
 
 def _withdraw(admin: Admin, entry: str | None, plan: ReassignmentPlan, claims: Claims) -> str | None:
@@ -220,7 +220,7 @@ def _withdraw(admin: Admin, entry: str | None, plan: ReassignmentPlan, claims: C
         except Failure as failure:
             cleared = ClearedThrottles(remaining=(f"The throttles may still be set: {failure.message}",), claims=claims)
         for line in (*cleared.remaining, *cleared.notes):
-            print_safely(line, err=True)
+            print_message(line)
         if cleared.claims and entry:
             journal.record_claims(entry, cleared.claims)
             JOURNAL.complete(entry, outcome="failed")

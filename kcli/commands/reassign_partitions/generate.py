@@ -5,9 +5,9 @@ import random
 from kcli.brokers.offered import require_replicas
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ReassignmentPlan
-from kcli.command_line.printing import print_safely
 from kcli.commands.reassign_partitions.plan import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
+from kcli.printing import print_message
 from kcli.reassignments import queries, render
 from kcli.reassignments.plan.documents import is_valid_topics_document, parse_topics
 from kcli.reassignments.plan.partition_status import current_targets, replicas_by_partition
@@ -41,12 +41,12 @@ def generate(
     else:
         topics = queries.describe_topics(admin, parse_topics(document))
         if not topics:
-            print_safely(f"{topics_file} names no topics. {TOPICS_EXAMPLE}", err=True)
+            print_message(f"{topics_file} names no topics. {TOPICS_EXAMPLE}")
     require_replicas(topics, "nothing can be planned")
     replicas = replicas_by_partition(topics)
     cluster = admin.describe_cluster()
     for broker in sorted({*(chosen_brokers or ())} - {broker.id for broker in cluster.brokers}):
-        print_safely(f"Broker {broker} is not used: it is not in the cluster, or not alive.", err=True)
+        print_message(f"Broker {broker} is not used: it is not in the cluster, or not alive.")
     log_dirs = queries.log_dirs_of_replicas(admin, cluster, replicas.values())
     brokers = assignment.usable_brokers(cluster.brokers, chosen_brokers, rack_aware=rack_aware)
     proposed = tuple(sorted(assignment.propose(topics, brokers, random.Random(seed).randrange)))

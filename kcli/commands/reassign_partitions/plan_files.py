@@ -5,9 +5,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from kcli.client.model.moves import ReassignmentPlan
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Setup
 from kcli.files import documents
+from kcli.printing import print_message
 from kcli.reassignments import render
 from kcli.reassignments.plan.documents import is_valid_plan, is_valid_row, parse_plan
 
@@ -22,7 +22,7 @@ def read_plan(path: str) -> ReassignmentPlan:
             command = f"jq .{field} {shlex.quote(path)} > plan.json"
             raise Failure(f"The plan in {path} is the value of a field, '{field}'", f"To extract it: {command}")
     for warning in documents.mistyped_fields(document, "reassignment", path):
-        print_safely(warning, err=True)
+        print_message(warning)
     return parse_plan(document)
 
 

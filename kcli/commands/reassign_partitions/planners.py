@@ -8,13 +8,13 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.command_line import options
-from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions import disks
 from kcli.commands.reassign_partitions.plan import equal_counts
 from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.errors import Usage
+from kcli.printing import print_message
 from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
 from kcli.reassignments.plan import balancing, obstacles, replica_placement
 from kcli.reassignments.plan.comparison import Comparison
@@ -271,7 +271,7 @@ def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
     def make_moves(layout: ReplicaLayout) -> Moves:
         moves = replica_placement.apply_rules(layout, rules_file.rules)
         for line in replica_placement.unused_expressions(layout, (rule.topics for rule in rules_file.rules)):
-            print_safely(line, err=True)
+            print_message(line)
         return moves
 
     return show_and_execute(admin, Planner("place", f"Place by {rules_file.path}", make_moves), plan_options)

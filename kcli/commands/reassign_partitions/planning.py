@@ -13,19 +13,18 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import NO_CORDONS, Cordons, ReassignmentPlan
 from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, ask
-from kcli.command_line.printing import print_safely
 from kcli.command_line.progress import ProgressLine
 from kcli.command_line.prompts import can_prompt
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.errors import Failure, Refused, Usage
 from kcli.files import documents
+from kcli.printing import print_message, print_result
 from kcli.reassignments import batches, cordons, journal, policy, render, render_batches, render_preview
 from kcli.reassignments.batches import ApplyOptions, Task
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
 from kcli.reassignments.options import with_apply_options
-from kcli.reassignments.output import print_text
 from kcli.reassignments.plan import obstacles, replica_placement
 from kcli.reassignments.plan.comparison import Comparison, compare
 from kcli.reassignments.plan.directories import order_moves
@@ -223,7 +222,7 @@ def read_snapshot(path: str) -> PlanInput:
     document = documents.load(path, "snapshot", quick_check=lambda _: True)
     documents.check(document, "snapshot", path, snapshots.quick_check(document))
     for warning in (*documents.mistyped_fields(document, "snapshot", path), *snapshots.capacity_warnings(document)):
-        print_safely(warning, err=True)
+        print_message(warning)
     cluster = snapshots.parse_snapshot(document, path)
     return PlanInput(cluster, document.get("minInsyncReplicas", {}), dict.fromkeys(cluster.layout.policy.demoted))
 
@@ -272,7 +271,9 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         *obstacles.demoted_brokers(demotions),
         *planner.explain(comparison),
     ]
-    print_text(render_preview.preview_text(planner.title, effects, comparison, notes, throttle))
+    print_result(
+        render_preview.preview_text(planner.title, effects, comparison, notes, throttle), nl=False, text_only=True
+    )
 
     former = {key: layout.partitions[key] for key in moves}
     plan = ReassignmentPlan(order.targets, current.cluster_id, former, planner.cordons, demoted=planner.demoted)
@@ -295,14 +296,14 @@ def write_and_execute(
     """Do what the options say with a plan whose effects have been shown."""
     new_cordons = cordons.additions(admin, plan.cordons) if admin else []
     for change in new_cordons:
-        print_text(f"\nThe plan first cordons {change.name}.\n")
+        print_result(f"\nThe plan first cordons {change.name}.\n", nl=False, text_only=True)
     has_changes = bool(plan.targets or new_cordons)
     # Plans from snapshots are compared with one another, so an empty one is a result, too.
     plan_file = plan_options.plan_file if has_changes or admin is None else None
     plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
     if plan_file is not None:
         write_plan(plan_file, plan)
-        print_text(f"\nThe plan is in {plan_file}.\n")
+        print_result(f"\nThe plan is in {plan_file}.\n", nl=False, text_only=True)
     data = {
         "action": preview_data["action"],
         "clusterId": plan.cluster_id,

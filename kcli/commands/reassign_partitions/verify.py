@@ -8,8 +8,8 @@ from kcli.client.model import Reassignment
 from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import FAILED, SUCCESS
+from kcli.printing import print_result
 from kcli.reassignments import queries, render
-from kcli.reassignments.output import print_text
 from kcli.reassignments.plan.partition_status import (
     leaders_by_partition,
     log_dir_statuses,
@@ -59,7 +59,7 @@ class PlanStatus(NamedTuple):
 def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Report:
     """Show the status of a plan; clear the throttles if no reassignment of the cluster is in progress any more."""
     status = _wait(admin, plan, options.timeout_ms) if options.wait else _status(admin, plan)
-    print_text(render.verified(status.partitions, status.replicas))
+    print_result(render.verified(status.partitions, status.replicas), nl=False, text_only=True)
     progress = _copy_progress(admin, plan, status) if status.is_moving else None
     cleared = ClearedThrottles()
     advice = None
@@ -94,7 +94,7 @@ def _planned_clearing(admin: Admin, plan: ReassignmentPlan) -> str | None:
 def list_reassignments(admin: Admin, *, controllers: bool) -> Report:
     """List the running reassignments. `controllers` says whether `admin` is connected to controllers."""
     moves = admin.list_partition_reassignments()
-    print_text(render.listed(moves))
+    print_result(render.listed(moves), nl=False, text_only=True)
     if not moves and not controllers:
         warn_of_throttles(admin)
     return Report("", {"action": "list", "reassignments": list(map(render.reassignment_data, moves))})

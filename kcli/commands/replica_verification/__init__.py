@@ -17,10 +17,10 @@ from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.replicas import BatchDifference, BatchSummary, ReplicaBatches, ReplicaData
 from kcli.client.pipeline import decoding
 from kcli.command_line import options
-from kcli.command_line.notices import warn
 from kcli.command_line.options import Given
 from kcli.commands.replica_verification import plan, render
 from kcli.errors import Failure, Refused, Usage
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.java import partition_order
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -132,7 +132,7 @@ def _verify(admin: Admin, request: VerificationRequest) -> Report:
             _print_line(render.difference(difference))
             topic, _ = difference.partition
             if topic not in differing_topics and _is_compacted(admin, topic):
-                warn(render.compacted(topic))
+                print_message(render.compacted(topic))
             differing_topics.add(topic)
         lag = plan.lag(offsets, ends)
         has_diverged = any(difference.of_offsets for difference in differences)
@@ -216,4 +216,4 @@ def _print_line(line: str) -> None:
     """Print a line with the time, as Kafka does."""
     now_ms = options.now_ms()
     timestamp = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now_ms / 1000))
-    options.print_notice(f"{timestamp},{now_ms % 1000:03}: {line}")
+    print_message(f"{timestamp},{now_ms % 1000:03}: {line}", on_stdout=True)

@@ -10,6 +10,7 @@ from kcli.command_line import options
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
 from kcli.errors import Setup, Usage
+from kcli.printing import print_message
 from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryRefused, Schema
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.records.registry.completed_subjects import subject_names
@@ -40,7 +41,7 @@ def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -
         rows = [render.SubjectRow(subject, subject not in active) for subject in subjects]
         return render.subjects(rows, if_empty)._replace(text="".join(f"{subject}\n" for subject in subjects))
     if len(subjects) > MANY_SUBJECTS:
-        click.echo(f"Reading {len(subjects)} subjects one by one. A PATTERN or --names is quicker.", err=True)
+        print_message(f"Reading {len(subjects)} subjects one by one. A PATTERN or --names is quicker.")
 
     def row_of(subject: str) -> render.SubjectRow:
         if subject not in active:

@@ -6,11 +6,11 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, Group, ShareStart
 from kcli.command_line import unknown
-from kcli.command_line.printing import print_safely
 from kcli.commands.share_groups import render
 from kcli.errors import Refused
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
+from kcli.printing import print_message
 from kcli.report import Report
 
 Starts = Mapping[TopicPartition, ShareStart | None]
@@ -57,5 +57,5 @@ def start_offsets(admin: Admin, name: str, failed: lookup.Failed) -> dict[TopicP
 def _state_note(group: Group) -> str:
     """What Kafka says before the table of a group without members: on standard error; of a deleted group, here."""
     if group.state == EMPTY:
-        print_safely(f"\nShare group '{group.id}' has no active members.", err=True)
+        print_message(f"\nShare group '{group.id}' has no active members.")
     return f"\nError: Share group '{group.id}' does not exist.\n" if group.state == DEAD else ""

@@ -8,13 +8,13 @@ from prompt_toolkit.key_binding import KeyBindings, KeyPressEvent
 from prompt_toolkit.shortcuts import CompleteStyle
 
 from kcli.client.pipeline.stop_signals import Stopped
-from kcli.command_line.notices import warn
 from kcli.commands.sql import statements
 from kcli.commands.sql.cluster_tables import TABLES
 from kcli.commands.sql.plan import COLUMNS, EXACT_COLUMNS
 from kcli.commands.sql.session import Session
 from kcli.errors import INTERRUPTED, Failure
 from kcli.files import line_history
+from kcli.printing import print_message
 
 HISTORY = "sql-history"
 WELCOME = "Topics are tables; SHOW TABLES lists them.\nA semicolon ends a statement, Tab completes, Ctrl-D leaves."
@@ -31,7 +31,7 @@ def run(session: Session, *, read_only: bool) -> None:
     editor = _editor(
         WordCompleter(lambda: [*session.table_names, *words], ignore_case=True, pattern=re.compile(r"[\w.-]+"))
     )
-    warn(WELCOME)
+    print_message(WELCOME)
     while True:
         try:
             text = editor.prompt()
@@ -42,7 +42,7 @@ def run(session: Session, *, read_only: bool) -> None:
         except EOFError:
             return
         except Failure as failure:
-            warn("\n".join(failure.lines))
+            print_message("\n".join(failure.lines))
         except KeyboardInterrupt as interrupt:
             if isinstance(interrupt, Stopped) and interrupt.exit_code != INTERRUPTED:
                 raise

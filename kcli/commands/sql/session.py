@@ -9,7 +9,6 @@ import duckdb
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.command_line import options, unknown
-from kcli.command_line.notices import warn
 from kcli.commands.sql import database, json_order, plan, results, statements
 from kcli.commands.sql.cluster_tables import TABLES
 from kcli.commands.sql.database import Database
@@ -17,6 +16,7 @@ from kcli.commands.sql.plan import CLUSTER_SCHEMA
 from kcli.commands.sql.topic_reading import ReadOptions, TopicReading
 from kcli.errors import Failure
 from kcli.groups.lag import Failed
+from kcli.printing import print_message
 from kcli.text.spelling import did_you_mean
 
 CLUSTER_TABLES = [f"{CLUSTER_SCHEMA}.{name}" for name in TABLES]
@@ -83,7 +83,9 @@ class Session:
             may_repeat = DECIMAL_OVERFLOW.match(str(error)) and not isinstance(error, results.PartlyPrinted)
             if not (may_repeat and reading and reading.use_doubles()):
                 raise
-            warn("A result has too many digits for DECIMAL, so decimals are rounded to DOUBLE in this statement.")
+            print_message(
+                "A result has too many digits for DECIMAL, so decimals are rounded to DOUBLE in this statement."
+            )
             results.run_and_print(self._database, statement, self._output)
 
     def _read_cluster_tables(self, names: frozenset[str]) -> bool:
@@ -93,5 +95,5 @@ class Session:
             rows = list(TABLES[name].read(self._admin, failed))
             database.replace_table(self._database, f"{CLUSTER_SCHEMA}.{name}", TABLES[name].columns, rows)
         for line in unknown.error_lines(failed):
-            warn(line)
+            print_message(line)
         return not failed

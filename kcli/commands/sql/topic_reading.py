@@ -20,6 +20,7 @@ from kcli.commands.sql.record_columns import RecordColumns
 from kcli.commands.sql.topic_schemas import TopicSchemas
 from kcli.commands.sql.topic_table import TopicTable, publish_for
 from kcli.errors import Failure, few_of
+from kcli.printing import print_message
 from kcli.records.consoles.schema_census import SchemaCensus
 from kcli.records.ranges import options as range_options
 from kcli.records.ranges.offset_range import Estimate, OffsetRange, describe_size, total
@@ -87,7 +88,7 @@ class TopicReading:
         self._check_names()
         # A statement that has a row without any record is an aggregate: it needs all of them, whatever its LIMIT.
         may_stop = self._needs.row_limit == 0 or (self._needs.row_limit is not None and self._count_rows() == 0)
-        source = RangeSource(self._connection, committed=self._options.committed, notice=self._bar.notice)
+        source = RangeSource(self._connection, committed=self._options.committed, notice=print_message)
         with self._bar, source:
             ranges = self._choose_ranges(source, admin)
             size = total(source.estimate(ranges).values())
@@ -99,7 +100,7 @@ class TopicReading:
                 self._confirm(size)
                 self._load_all(chunks)
         for line in dict.fromkeys([*self._publish(), *self._problems()]):
-            self._bar.notice(line)
+            print_message(line)
 
     def use_doubles(self) -> bool:
         """Give decimals the type DOUBLE, for results that DECIMAL cannot hold. Returns whether there are any."""
@@ -158,14 +159,14 @@ class TopicReading:
     def _choose_ranges(self, source: RangeSource, admin: Admin) -> list[OffsetRange]:
         chosen = topic_ranges.find_ranges(source, admin, self._needs.topics, read_to_end=self._options.read_to_end)
         for line in source.open_transactions(chosen.partitions):
-            self._bar.notice(line)
+            print_message(line)
         if chosen.ends_by_time:
-            self._bar.notice(ENDS_BY_TIME)
+            print_message(ENDS_BY_TIME)
         return chosen.ranges
 
     def _announce(self, ranges: Sequence[OffsetRange], size: Estimate, *, may_stop: bool) -> None:
         amount = f"{'up to ' if may_stop else ''}{describe_size(size)}"
-        self._bar.notice(f"Reading {amount} from {count_of(len(ranges), 'partition')} of {few_of(self._tables)}.")
+        print_message(f"Reading {amount} from {count_of(len(ranges), 'partition')} of {few_of(self._tables)}.")
 
     def _confirm(self, size: Estimate) -> None:
         max_bytes = self._options.max_bytes

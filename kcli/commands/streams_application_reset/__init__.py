@@ -17,7 +17,6 @@ from kcli.client.model import Topic
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
 from kcli.command_line import argparse4j, options, unknown
 from kcli.command_line.options import Given
-from kcli.command_line.printing import print_safely
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
 from kcli.errors import Failure, Refused, Usage, few_of
@@ -26,6 +25,7 @@ from kcli.groups.changes import CommittedOffsets
 from kcli.groups.commit_offsets import OffsetChange
 from kcli.groups.plan import groups as plan_groups
 from kcli.groups.plan.resets import ScenarioOptions
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.java import partition_order, set_order
 from kcli.text.spelling import did_you_mean
@@ -125,15 +125,15 @@ def command(admin: Admin, request: ResetRequest) -> Report:
         if group is not None and group.members:
             _remove_members(admin, group, dry_run=dry_run)
         if dry_run:
-            options.print_notice(DRY_RUN)
+            print_message(DRY_RUN, on_stdout=True)
         offsets, missing = _reset_offsets(admin, request, topics)
         if uncertain and dry_run and not (force or requested):
-            print_safely(f"{uncertain.message}. {uncertain.advice}", err=True)
+            print_message(f"{uncertain.message}. {uncertain.advice}")
         for topic, owner in others.items():
-            print_safely(f"Topic {topic} is kept: it belongs to the application {owner}.", err=True)
+            print_message(f"Topic {topic} is kept: it belongs to the application {owner}.")
         to_delete = plan.topics_to_delete([topic for topic in internal if topic not in others], requested)
         kind = "specified" if requested else "inferred"
-        options.print_notice(f"Deleting {kind} internal topics {_java_list(to_delete)}")
+        print_message(f"Deleting {kind} internal topics {_java_list(to_delete)}", on_stdout=True)
         if to_delete and not dry_run:
             _delete(admin, to_delete, existing)
     data = {
@@ -222,7 +222,7 @@ def _refuse_active_streams_group(admin: Admin, name: str) -> None:
 
 
 def _remove_members(admin: Admin, group: Group, *, dry_run: bool) -> None:
-    options.print_notice(f"Force deleting all active members in the group: {group.id}")
+    print_message(f"Force deleting all active members in the group: {group.id}", on_stdout=True)
     if not dry_run:
         admin.remove_group_members(group.id, [(member.id, member.instance_id) for member in group.members])
 
@@ -238,7 +238,7 @@ def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str
             missing += absent
             # Kafka's tool omits the blank for intermediate topics.
             lines = _lines(absent) if kind == "input" else [f"Topic:{name}" for name in absent]
-            options.print_notice("\n".join([f"Following {kind} topics are not found, skipping them", *lines]))
+            print_message("\n".join([f"Following {kind} topics are not found, skipping them", *lines]), on_stdout=True)
     topics = [name for name in (*inputs, *intermediate) if name in existing]
     if not topics:
         return {}, missing
@@ -246,32 +246,32 @@ def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str
     partitions = partition_order([(topic.name, partition.id) for topic in described for partition in topic.partitions])
     offsets: Offsets = {}
     if input_partitions := [key for key in partitions if key[0] in inputs]:
-        options.print_notice(f"Following input topics offsets will be reset to (for consumer group {group})")
+        print_message(f"Following input topics offsets will be reset to (for consumer group {group})", on_stdout=True)
         offsets = new_offsets.new_offsets(admin, group, input_partitions, request.scenario)
         for key in input_partitions:
-            options.print_notice(f"Topic: {key[0]} Partition: {key[1]} Offset: {offsets[key]}")
+            print_message(f"Topic: {key[0]} Partition: {key[1]} Offset: {offsets[key]}", on_stdout=True)
     if others := [key for key in partitions if key[0] not in inputs]:
         heading = f"Following intermediate topics offsets will be reset to end (for consumer group {group})"
-        options.print_notice("\n".join([heading, *_lines(name for name, _ in others)]))
+        print_message("\n".join([heading, *_lines(name for name, _ in others)]), on_stdout=True)
         offsets |= new_offsets.list_offsets(admin, others, LATEST)
     if not request.dry_run:
         resources = CommittedOffsets(admin)
         new = {(group, key): CommittedOffset(offset) for key, offset in offsets.items()}
         ids = {topic.name: topic.id for topic in described}
         raise_first_error(carry_out(OffsetChange(resources, resources.read_if_allowed(new), new, topic_ids=ids)))
-    options.print_notice("Done.")
+    print_message("Done.", on_stdout=True)
     return offsets, missing
 
 
 def _print_topics(inputs: Collection[str], intermediate: Collection[str]) -> None:
     if intermediate:
-        options.print_notice(DEPRECATED)
+        print_message(DEPRECATED, on_stdout=True)
     if inputs:
-        options.print_notice(f"Reset-offsets for input topics {_java_list(inputs)}")
+        print_message(f"Reset-offsets for input topics {_java_list(inputs)}", on_stdout=True)
     if intermediate:
-        options.print_notice(f"Seek-to-end for intermediate topics {_java_list(intermediate)}")
+        print_message(f"Seek-to-end for intermediate topics {_java_list(intermediate)}", on_stdout=True)
     if not inputs and not intermediate:
-        options.print_notice("No input or intermediate topics specified. Skipping seek.")
+        print_message("No input or intermediate topics specified. Skipping seek.", on_stdout=True)
 
 
 def _lines(names: Iterable[str]) -> list[str]:

@@ -9,6 +9,7 @@ from kcli.command_line import options
 from kcli.commands.streams_application_reset import plan
 from kcli.errors import Failure, Refused, few_of
 from kcli.groups.plan import offset_files, resets
+from kcli.printing import print_message
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Offsets = dict[TopicPartition, int]
@@ -42,7 +43,7 @@ def new_offsets(
         return starts
     offsets, notes = plan.within(offsets, starts, ends)
     for line in notes:
-        options.print_notice(line)
+        print_message(line, on_stdout=True)
     return offsets
 
 
@@ -73,7 +74,7 @@ def _at_time(admin: Admin, partitions: Collection[TopicPartition], since_ms: int
         if position.offset < 0:
             offsets[key] = ends[key]
             note = "is empty, without a committed record. Falling back to latest known offset."
-            options.print_notice(f"Partition {key[1]} from topic {key[0]} {note}")
+            print_message(f"Partition {key[1]} from topic {key[0]} {note}", on_stdout=True)
     return offsets
 
 

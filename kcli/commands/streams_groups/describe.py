@@ -6,10 +6,10 @@ from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
 from kcli.client.model.streams import StreamsGroup, StreamsProgress
 from kcli.command_line import unknown
-from kcli.command_line.printing import print_safely
 from kcli.commands.streams_groups import plan, render, topologies
 from kcli.groups import lookup, overview
 from kcli.groups.options import GroupsRequest
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
@@ -29,7 +29,7 @@ def describe(admin: Admin, request: GroupsRequest, *, topology: bool) -> Report:
             if name in failed:
                 continue
         if described.state in (EMPTY, DEAD) and request.state is None:
-            print_safely(f"Streams group '{name}' has no active members.", err=True)
+            print_message(f"Streams group '{name}' has no active members.")
         elif rows is not None:
             text.append(render.offsets(name, rows, verbose=request.verbose))
         else:

@@ -20,8 +20,8 @@ from kcli.client.model import (
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, Refused, Unreachable, Usage
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import spelling
 from kcli.text.java import hash_order, set_order
@@ -101,7 +101,7 @@ class TopicsRequest(NamedTuple):
 def check_options(given: Given) -> None:
     """Kafka's rules of usage, in its order."""
     if given.has("delete-config"):
-        print_safely(DELETE_CONFIG, err=True)
+        print_message(DELETE_CONFIG)
     if given.has("describe") and given.has("if-exists") and not (given.has("topic") or given.has("topic-id")):
         raise Usage("--topic or --topic-id is required to describe a topic")
     if not (given.has("list") or given.has("describe")):
@@ -225,7 +225,7 @@ def list_(admin: Admin, request: TopicsRequest) -> Report:
 
 def describe(admin: Admin, request: TopicsRequest) -> Report:
     if request.if_exists and request.topic is not None and request.topic_id is not None:
-        options.print_notice(ID_WINS)
+        print_message(ID_WINS, on_stdout=True)
     topics, unknown_reason = _describe_details(admin, _topics_to_describe(admin, request))
     silent_brokers = () if unknown_reason is None else _silent_brokers(admin)
     problems = request.conditions()
@@ -280,7 +280,7 @@ def create(admin: Admin, request: TopicsRequest) -> Report:
     if not topic:
         raise Failure("The given topic name '' cannot be represented in a request.")
     if ("." in topic or "_" in topic) and not options.is_short_form_on_terminal():
-        options.print_notice(COLLISION)
+        print_message(COLLISION, on_stdout=True)
     if replication_factor is not None and not 1 <= replication_factor <= plan.MAX_REPLICATION_FACTOR:
         raise Failure(f"The replication factor must be between 1 and {plan.MAX_REPLICATION_FACTOR} inclusive")
     if partitions is not None and partitions < 1:
@@ -313,7 +313,7 @@ def alter(admin: Admin, request: TopicsRequest) -> Report:
     topics, by_expression = _topics_to_change(admin, request)
     for topic in topics:
         if ignored := plan.ignored_assignments(topic, replicas):
-            print_safely(render.ignored_assignments_note(topic.name, ignored), err=True)
+            print_message(render.ignored_assignments_note(topic.name, ignored))
     # The option describes all partitions; the brokers want those of the added ones only.
     assignments = {topic.name: replicas[len(topic.partitions) :] for topic in topics} if replicas else None
     chosen = change.ChosenTopics(topics, by_expression, dry_run=request.dry_run, yes=request.yes)
@@ -351,9 +351,9 @@ def _topics_to_change(admin: Admin, request: TopicsRequest) -> tuple[tuple[Topic
     name = plan.single_name(topic)
     choice = plan.TopicChoice((name,)) if name else plan.choose_topics(topic, admin.list_topics())
     if choice.internal:
-        print_safely(render.internal_topics_note(choice.internal), err=True)
+        print_message(render.internal_topics_note(choice.internal))
     if choice.spared:
-        print_safely(render.spared_note(topic, choice.spared), err=True)
+        print_message(render.spared_note(topic, choice.spared))
     topics = admin.describe_topics(choice.names)
     if request.topic_id is not None:
         requested_id = plan.parse_topic_id(request.topic_id)

@@ -12,8 +12,8 @@ from kcli.client.model import CreatedTopic, NewTopic, Topic
 from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.kafka_scripts import is_script_call
-from kcli.command_line.printing import fit_notice, print_safely
 from kcli.errors import Refused
+from kcli.printing import print_message
 from kcli.topics import usage
 from kcli.topics.changes import TopicCreation, TopicDeletion, TopicGrowth
 from kcli.topics.plan import internal_topics
@@ -97,4 +97,4 @@ def _prompt(chosen: ChosenTopics, effects: Sequence[str], action: str, declined:
 
 def _warn(lines: Sequence[str]) -> None:
     for line in lines:
-        print_safely(fit_notice(line), err=True)
+        print_message(line)

@@ -10,8 +10,8 @@ from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, NewTopic
 from kcli.command_line import options
 from kcli.command_line.confirmation import Prompt
-from kcli.command_line.printing import print_safely
 from kcli.errors import Failure, few_of
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.units import count_of
 from kcli.topics.changes import JOURNAL, UNKNOWN_ID, RecordedTopic, TopicCreation, TopicDeletion
@@ -86,7 +86,7 @@ def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     if unproven := [topic.name for topic in existing if ids[topic.name] == UNKNOWN_ID]:
         raise _not_deleted(unproven[0], f"It is unknown whether {change.id} has created topic {unproven[0]}")
     if replaced := [topic.name for topic in existing if topic.id != ids[topic.name]]:
-        print_safely(f"Deleted and created again since, and left as it is: {few_of(replaced)}.", err=True)
+        print_message(f"Deleted and created again since, and left as it is: {few_of(replaced)}.")
     if unchecked := [topic.name for topic in existing if topic.id == ZERO_ID]:
         warn_of_unchecked_topics(unchecked, change.id)
     topics = [topic for topic in existing if topic.id == ids[topic.name]]

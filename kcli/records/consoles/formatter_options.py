@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from kcli.client.connection import Connection, properties
 from kcli.command_line import confluent_scripts
 from kcli.command_line.console_properties import FORMATTER_PROPERTIES
-from kcli.command_line.notices import warn
 from kcli.errors import Failure, Setup
+from kcli.printing import print_message
 from kcli.records.consoles import format_options
 from kcli.records.consoles.decoding_formatter import DecodingFormatter, SchemaIds
 from kcli.records.consoles.format_options import FormatOptions
@@ -84,15 +84,17 @@ def _formatter(
         return Template(printing.format)
     # A user at a terminal who typed a time gets readable times; programs get what Kafka's tool prints.
     dates = starts_at_time and sys.stdout.isatty()
-    formatter = render.formatter(class_name, texts, warn, _read_coordinator, dates=dates)
+    formatter = render.formatter(class_name, texts, print_message, _read_coordinator, dates=dates)
     if isinstance(formatter, render.Text):
         for complaint in plan.property_warnings("formatter", texts, KNOWN_PROPERTIES):
-            warn(complaint)
+            print_message(complaint)
     return formatter
 
 
 def _report_outage(failure: Failure) -> None:
-    warn("\n".join((f"{failure.message.rstrip('.')}. Records with a schema are printed as bytes.", *failure.lines[1:])))
+    print_message(
+        "\n".join((f"{failure.message.rstrip('.')}. Records with a schema are printed as bytes.", *failure.lines[1:]))
+    )
 
 
 def _read_coordinator(schema: str, key: bytes, value: bytes | None) -> render.CoordinatorRecord | None:

@@ -29,6 +29,7 @@ from kcli.commands.cluster.clone.plan import Clone, ClonedPartition, CopiedParti
 from kcli.commands.cluster.clone.schema_copier import SchemaCopier, schema_copier
 from kcli.commands.cluster.clone.source_cluster import GroupOffsets
 from kcli.errors import NO_BROKER, ClusterChanged, Failure, Setup, Unreachable, few_of
+from kcli.printing import print_message
 from kcli.records.ranges import options as range_options
 from kcli.records.ranges.identity import Replaced
 from kcli.records.ranges.offset_range import OffsetRange, describe_size, total
@@ -53,18 +54,18 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
         admin = stack.enter_context(connecting.open_admin(connection))
         clone = _check_source(cluster, clone, admin)
         committed = clone.isolation_level == plan.READ_COMMITTED
-        ranges = stack.enter_context(RangeSource(connection, committed=committed, notice=bar.notice))
+        ranges = stack.enter_context(RangeSource(connection, committed=committed, notice=print_message))
         selection = source_cluster.select(admin, ranges, clone, request)
-        schemas = schema_copier(cluster, connection, bar.notice, is_required=clone.has_schemas)
+        schemas = schema_copier(cluster, connection, print_message, is_required=clone.has_schemas)
         if schemas is not None:
             schemas.fetch_subjects(selection.topics)
         if running := [folder for folder in cluster.folders() if folder.is_alive]:
-            bar.notice("The local cluster stops while its files are written.")
+            print_message("The local cluster stops while its files are written.")
             cluster.set_nodes_to_restart(cluster.nodes_to_run())
             nodes.stop_nodes(running)
         local = stack.enter_context(open_stopped_cluster(cluster))
         source = _Source(clone.origin.context or connection.named, admin, ranges, schemas)
-        comparison = Comparison(local, clone, selection, request, bar.notice)
+        comparison = Comparison(local, clone, selection, request, print_message)
         return _Run(cluster, local, source, request, bar).execute(clone, comparison, selection.groups)
 
 
@@ -164,9 +165,7 @@ class _Run:
             has_start = (request.bounds.since_ms, request.bounds.from_offset) != (None, None)
             new_topics = {topic.name for topic in comparison.new if not has_start}
             newest = [part.key for part in ranges if part.topic in new_topics]
-            self._bar.notice(
-                f"--max-size leaves out the {'oldest' if newest else 'newest'} of {describe_size(estimate)}."
-            )
+            print_message(f"--max-size leaves out the {'oldest' if newest else 'newest'} of {describe_size(estimate)}.")
             ranges = plan.fit_ranges(ranges, request.max_bytes / estimate.bytes, newest)
             estimate = total(self._source.ranges.estimate(ranges).values())
         free_bytes = shutil.disk_usage(self._cluster.folders()[0].log_dirs[0]).free
@@ -177,7 +176,7 @@ class _Run:
                 "Choose less with --since, --last or --max-size, or another disk with --dir.",
             )
         size, partitions = describe_size(estimate), count_of(len(ranges), "partition")
-        self._bar.notice(f"To read from {self._source.name}: {size}, in {partitions}.")
+        print_message(f"To read from {self._source.name}: {size}, in {partitions}.")
         range_options.confirm_size(estimate, yes=request.yes)
         return ranges
 
@@ -187,7 +186,7 @@ class _Run:
         """Write everything that has to be there before the first record. Returns the clone as it was saved."""
         local = self._local
         absent = {topic.name: topic for topic in comparison.new if local.topic(topic.name) is None}
-        settings = source_cluster.local_settings(self._source.admin, list(absent), self._bar.notice)
+        settings = source_cluster.local_settings(self._source.admin, list(absent), print_message)
         local.create_topics(
             [
                 TopicDefinition(name, clone.topics[name].id, len(topic.partitions), settings[name])
@@ -199,7 +198,7 @@ class _Run:
         for key, offset in comparison.local_records.items():
             local.truncate(key, offset)
         if discarded := [render.from_offset(*item) for item in comparison.local_records.items()]:
-            self._bar.notice(f"Deleted the local records of {few_of(discarded)}.")
+            print_message(f"Deleted the local records of {few_of(discarded)}.")
         local.skip_producer_ids(plan.first_producer_id(options.now_ms()))
         min_epochs = {part.key: clone.topics[part.topic].first_local_epoch for part in ranges}
         for folder in self._cluster.folders():
@@ -231,14 +230,14 @@ class _Run:
             change.advice = render.CLONE_AGAIN.format(dir=self._dir_option)
             raise
         except (Failure, KeyboardInterrupt):
-            self._bar.notice(
+            print_message(
                 f"Stopped after {render.amount(copier.records.total(), copier.bytes.total())}. The same command"
                 f" continues from there; kcli cluster up{self._dir_option} starts with what is copied."
             )
             raise
         self._bar.clear()
         if copier.is_full:
-            self._bar.notice(f"Stopped at --max-size. To continue: kcli cluster pull{self._dir_option}")
+            print_message(f"Stopped at --max-size. To continue: kcli cluster pull{self._dir_option}")
         return copier, reader.deleted
 
     def _warn(self, logs: Mapping[TopicPartition, OffsetRange], groups: GroupOffsets) -> None:
@@ -253,4 +252,4 @@ class _Run:
         for group, offsets in groups.items():
             lines += render.group_notes(group, offsets, logs)
         for line in lines:
-            self._bar.notice(line)
+            print_message(line)

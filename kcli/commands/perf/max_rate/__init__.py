@@ -14,7 +14,6 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import confirmation, options
 from kcli.command_line.jopt_simple import YES
 from kcli.command_line.options import INT, Given
-from kcli.command_line.printing import terminal_columns
 from kcli.commands.perf.max_rate import render
 from kcli.commands.perf.max_rate.clients import Workload
 from kcli.commands.perf.max_rate.curve import draw_curve
@@ -31,9 +30,9 @@ from kcli.perf.limits import MISSED, Limits, Rate, format_amount, with_checks
 from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
 from kcli.perf.progress import ProgressBar
+from kcli.printing import print_message, terminal_columns
 from kcli.report import Report
 from kcli.text.units import count_of
-from kcli.text.wrapping import wrap_sentence
 
 CLIENT_ID = "perf-producer-client"
 RECORD_BYTES = 1000
@@ -134,11 +133,11 @@ def command(connection: Connection, request: MaxRequest) -> Report:
         plot.check_possible(request.png)
     guard.approve_change(connection)
     stopped: BaseException | None = None
-    with stop_on_signals(), options.open_admin(connection) as admin, ProgressBar(0, options.print_notice) as line:
+    with stop_on_signals(), options.open_admin(connection) as admin, ProgressBar(0) as line:
         topic = SearchTopic(
             admin,
             connection,
-            line.notice,
+            print_message,
             name=request.topic,
             partitions=request.partitions,
             replication_factor=request.replication_factor,
@@ -149,7 +148,7 @@ def command(connection: Connection, request: MaxRequest) -> Report:
             runner = StepRunner(workload, topic, line)
             search = Search(_goal(admin, request, topic, runner.record_bytes), runner.measure, runner.report)
             for sentence in _introduction(request, topic, workload):
-                line.notice("\n".join(wrap_sentence(sentence, terminal_columns())))
+                print_message(sentence)
             runner.announce_search(search.goal)
             try:
                 search.run()

@@ -8,6 +8,7 @@ from kcli.commands.perf.max_rate.model import Goal, Measurement, Step, StepPlan
 from kcli.commands.perf.max_rate.topic import SearchTopic
 from kcli.perf.disk_use import ANNOUNCED_BYTES, RECORD_FRAME_BYTES, TYPICAL_RATE, describe_size
 from kcli.perf.progress import ProgressBar
+from kcli.printing import print_message
 from kcli.text.units import format_bar, format_size
 
 BAR_WIDTH = 20
@@ -42,7 +43,7 @@ class StepRunner:
         )
 
     def report(self, step: Step) -> None:
-        self._line.notice(render.step_line(step))
+        print_message(render.step_line(step))
 
     def announce_search(self, goal: Goal) -> None:
         """Say how much a search may write, which depends on the rate that it finds."""
@@ -53,7 +54,7 @@ class StepRunner:
     def _announce(self, beginning: str, size: float) -> None:
         replicated = size * self._topic.replication_factor
         if replicated > ANNOUNCED_BYTES:
-            self._line.notice(f"{beginning} {describe_size(size, replicated)}.")
+            print_message(f"{beginning} {describe_size(size, replicated)}.")
 
     def _show(self, text: str, elapsed_ms: float, total_ms: float) -> None:
         if self._line.is_due():

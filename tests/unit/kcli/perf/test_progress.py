@@ -13,7 +13,7 @@ from tests.support.terminal import TerminalText
 def test_a_terminal_sees_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = TerminalText()
     monkeypatch.setattr(sys, "stderr", terminal)
-    bar = ProgressBar(200, lambda text: None)
+    bar = ProgressBar(200)
     bar.update(100, 1 << 20, 500.0)
     bar.update(101, 1 << 20, 500.0)  # at once: it does not flicker
     bar.clear()
@@ -23,7 +23,7 @@ def test_a_terminal_sees_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_file_sees_no_bar(monkeypatch: pytest.MonkeyPatch) -> None:
     file = io.StringIO()
     monkeypatch.setattr(sys, "stderr", file)
-    bar = ProgressBar(200, lambda text: None)
+    bar = ProgressBar(200)
     bar.update(100, 1 << 20, 500.0)
     bar.clear()
     assert file.getvalue() == ""
@@ -31,18 +31,17 @@ def test_a_file_sees_no_bar(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_trouble_of_several_connections_is_reported_once(capsys: pytest.CaptureFixture[str]) -> None:
     now = [100.0]
-    bar = ProgressBar(200, lambda text: None, clock=lambda: now[0])
+    bar = ProgressBar(200, clock=lambda: now[0])
     for later, text in ((0, "gone"), (0, "late"), (1, "gone"), (7, "gone")):
         now[0] += later
         bar.warn(text)
     assert capsys.readouterr().err == "gone\nlate\ngone\n"
 
 
-def test_windows_are_said(monkeypatch: pytest.MonkeyPatch) -> None:
-    said: list[str] = []
-    bar = ProgressBar(200, said.append)
+def test_intervals_are_printed_on_standard_output(capsys) -> None:
+    bar = ProgressBar(200)
     bar.window(StatsWindow(0, 1000, 10, 100, 20.0, 3.5), True)
-    assert said == [
+    assert capsys.readouterr().out.splitlines() == [
         "In steady state.",
         "10 records sent, 10.0 records/sec (0.00 MB/sec), 2.0 ms avg latency, 3.5 ms max latency.",
     ]

@@ -1,0 +1,150 @@
+"""The two ways to print: `print_result` for standard output, and `print_message` for standard error.
+
+Both may be given names that other people have chosen, such as those of topics, groups and clients. Programs get them
+unchanged. On a terminal their control characters are escaped, so that a name cannot forge or hide output.
+"""
+
+import os
+import re
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+
+import click
+
+from kcli.report import printable
+
+USUAL_COLUMNS = 80
+RED = "\x1b[31m{}\x1b[0m"
+CLEAR_LINE = "\r\x1b[K"
+
+_wraps_messages = True
+_is_progress_shown = False
+
+
+def print_result(text: str, *, nl: bool = True, text_only: bool = False, alarms: Sequence[str] = ()) -> None:
+    """Print a result, or a part of it, on standard output.
+
+    text_only  print nothing if --output asks for JSON or YAML
+    alarms     words that a terminal shows in red, unless the user has turned colors off
+    """
+    if text_only and not is_text_output():
+        return
+    if sys.stdout.isatty():
+        clear_progress()
+        text = _escape_control_characters(text)
+        if alarms and not os.environ.get("NO_COLOR") and not _is_dumb_terminal():
+            words = "|".join(map(re.escape, alarms))
+            text = re.sub(rf"(?<!\S)(?:{words})(?![\w-])", lambda match: RED.format(match[0]), text)
+    # A name may contain what looks like a color code, which click would remove in a pipe.
+    click.echo(text, nl=nl, color=True)  # noqa: TID251
+
+
+def print_message(text: str, *, nl: bool = True, on_stdout: bool = False, required: bool = False) -> None:
+    """Print a warning, an error or a note on standard error, after the results so far, in place of a progress line.
+
+    on_stdout  Kafka's tool prints this on standard output. So does kcli, unless that stream carries JSON or YAML
+    required   raise OSError if it cannot be written. Otherwise the command continues without its messages
+    """
+    if on_stdout and is_text_output():
+        print_result(text, nl=nl)
+        return
+    # Results that cannot be written stay in the buffer, and the command fails when it flushes them again.
+    with suppress(OSError):
+        sys.stdout.flush()
+    clear_progress()
+    _write_stderr(format_message(text) + ("\n" if nl else ""), required=required)
+
+
+def format_message(text: str) -> str:
+    """The text that `print_message` writes. On a terminal it is escaped, and wrapped between words."""
+    columns = terminal_columns(err=True)
+    if columns is None:
+        return text
+    text = _escape_control_characters(text)
+    if len(text) <= columns or not _wraps_messages or _is_dumb_terminal():
+        return text
+    # Scripts do not wait for this import.
+    from kcli.text.wrapping import wrap_notice
+
+    return wrap_notice(text, columns)
+
+
+@contextmanager
+def message_wrapping(is_enabled: bool) -> Iterator[None]:
+    """Turn the wrapping of messages on or off for a block. Kafka's scripts do not wrap theirs."""
+    global _wraps_messages
+    was_enabled = _wraps_messages
+    _wraps_messages = is_enabled
+    try:
+        yield
+    finally:
+        _wraps_messages = was_enabled
+
+
+def show_progress(line: str) -> None:
+    """Replace the progress line of the terminal. `kcli.command_line.progress` decides when."""
+    global _is_progress_shown
+    _is_progress_shown = True
+    _write_stderr(CLEAR_LINE + _escape_line(line))
+
+
+def clear_progress() -> None:
+    global _is_progress_shown
+    if _is_progress_shown and sys.stderr.isatty():
+        _write_stderr(CLEAR_LINE)
+    _is_progress_shown = False
+
+
+def is_text_output() -> bool:
+    """Whether standard output is text for people. It is data if the running command has --output json or yaml."""
+    context = click.get_current_context(silent=True)
+    return context is None or context.params.get("output", "text") == "text"
+
+
+def terminal_columns(*, err: bool = False) -> int | None:
+    """The width of the terminal that shows standard output, or standard error; None if a program reads it."""
+    stream = sys.stderr if err else sys.stdout
+    if not stream.isatty():
+        return None
+    # As shutil.get_terminal_size, which is slow to import.
+    with suppress(KeyError, ValueError):
+        if (columns := int(os.environ["COLUMNS"])) > 0:
+            return columns
+    with suppress(OSError):
+        return os.get_terminal_size(stream.fileno()).columns or USUAL_COLUMNS
+    return USUAL_COLUMNS
+
+
+def table_layout(output: str) -> AbstractContextManager[None]:
+    """Within this, kcli's own tables fit the terminal, if one shows the text of a command with this --output."""
+    if not sys.stdout.isatty():
+        return nullcontext()
+    # A script does not wait for this import.
+    from kcli.text import tables
+
+    return tables.on_terminal(terminal_columns() if output == "text" else None)
+
+
+def _is_dumb_terminal() -> bool:
+    """Such output is shown by another program, which wraps it: an editor, or the monitor's page."""
+    return os.environ.get("TERM") == "dumb"
+
+
+def _write_stderr(text: str, *, required: bool = False) -> None:
+    try:
+        click.echo(text, nl=False, err=True, color=True)  # noqa: TID251
+    except OSError:
+        if required:
+            raise
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())
+
+
+def _escape_control_characters(text: str) -> str:
+    return "\n".join(map(_escape_line, text.split("\n")))
+
+
+def _escape_line(line: str) -> str:
+    if line.replace("\t", "").isprintable():
+        return line
+    return "\t".join(map(printable, line.split("\t")))

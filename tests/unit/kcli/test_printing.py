@@ -1,0 +1,71 @@
+import os
+from contextlib import closing, redirect_stderr, redirect_stdout
+from io import StringIO
+
+import click
+import pytest
+
+from kcli.printing import message_wrapping, print_message, print_result, show_progress
+from tests.support.terminal import Terminal, TerminalText
+
+TEXT = "GROUP\tSTATE\nevil\x1b]0;x\x07\tgn\u202eorder\n"
+
+
+def test_control_characters_in_names_are_escaped_on_a_terminal() -> None:
+    with closing(Terminal()) as terminal, os.fdopen(terminal.theirs, "w") as stream:
+        with redirect_stdout(stream):
+            print_result(TEXT, nl=False)
+        terminal.shows(b"GROUP\tSTATE\r\nevil\\x1b]0;x\\x07\tgn\\u202eorder\r\n")
+
+
+def test_names_in_a_pipe_are_unchanged() -> None:
+    with redirect_stdout(StringIO()) as read:
+        print_result(TEXT, nl=False)
+    assert read.getvalue() == TEXT
+
+
+@pytest.mark.parametrize(
+    ("no_color", "printed"), [("", "x-stuck  \x1b[31mstuck\x1b[0m: 2"), ("1", "x-stuck  stuck: 2")]
+)
+def test_alarms_are_red_on_a_terminal_unless_colours_are_off(monkeypatch, no_color: str, printed: str) -> None:
+    monkeypatch.setenv("NO_COLOR", no_color)
+    monkeypatch.setenv("TERM", "xterm")
+    with redirect_stdout(TerminalText()) as terminal:
+        print_result("x-stuck  stuck: 2", nl=False, alarms=["stuck"])
+    assert terminal.getvalue() == printed
+
+
+def test_control_characters_in_messages_and_progress_lines_are_escaped_on_a_terminal() -> None:
+    with redirect_stderr(TerminalText()) as terminal:
+        show_progress("Reading evil\x1b[2J")
+        print_message("Group evil\x1b[2J is empty.")
+    assert terminal.getvalue() == "\r\x1b[KReading evil\\x1b[2J\r\x1b[KGroup evil\\x1b[2J is empty.\n"
+
+
+@pytest.mark.parametrize(
+    ("wraps", "printed"), [(True, "The group has no\nactive members.\n"), (False, "The group has no active members.\n")]
+)
+def test_messages_are_wrapped_on_a_terminal_unless_that_is_turned_off(monkeypatch, wraps: bool, printed: str) -> None:
+    monkeypatch.setenv("COLUMNS", "20")
+    monkeypatch.setenv("TERM", "xterm")
+    with redirect_stderr(TerminalText()) as terminal, message_wrapping(wraps):
+        print_message("The group has no active members.")
+    assert terminal.getvalue() == printed
+
+
+@pytest.mark.parametrize(("output", "streams"), [("text", ("Querying\nrows\n", "")), ("json", ("", "Querying\n"))])
+def test_text_never_mixes_with_data_on_standard_output(capsys, output: str, streams: tuple[str, str]) -> None:
+    with click.Context(click.Command("tool")) as context:
+        context.params["output"] = output
+        print_message("Querying", on_stdout=True)
+        print_result("rows", text_only=True)
+    assert capsys.readouterr() == streams
+
+
+def test_a_closed_standard_error_fails_only_a_required_message() -> None:
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "w") as stream, redirect_stderr(stream):
+        with pytest.raises(BrokenPipeError):
+            print_message("The plan", required=True)
+        print_message("A note")
