@@ -17,10 +17,9 @@ from kcli_protocol.records.build import build
 from kcli_protocol.special_timestamps import LATEST
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.broker.requests.fetch_reader import ReadLimits, read_partition
+from kcli_server.broker.requests.fetch_reader import FetchResult
 from kcli_server.handlers import list_offsets
 from kcli_server.log.partition_log import AppendOrigin
-from kcli_server.replication.fetch_sessions import SessionPartition
 from kcli_server.request_context import RequestContext
 
 if TYPE_CHECKING:
@@ -183,11 +182,9 @@ class Reader(_Client):
         if partition is None:
             return
         current, request = world.leads_now(target), FetchRequest(replica_id=-1, isolation_level=0)
-        tracked = SessionPartition(
-            "t", partition.topic_id, FetchPartition(0, -1, at, partition_max_bytes=world.rng.choice([1, 1000]))
-        )
+        want = FetchPartition(0, -1, at, partition_max_bytes=world.rng.choice([1, 1000]))
         try:
-            row, _ = read_partition(partition, request, tracked, ReadLimits(1_000), None)
+            row = FetchResult(request, None).read_partition(partition, want, 1_000, minimum_one=True)
         except Rejected as e:
             row = PartitionData(0, e.code, -1, records=b"")
         row.records = bytes(cast(Any, row.records) or b"")

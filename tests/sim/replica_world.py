@@ -20,13 +20,12 @@ from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, LeaderIdAndEpoch, PartitionData
 from kcli_protocol.records import batch, body
 from kcli_server.broker.partitions.partition import Partition, PartitionHost
-from kcli_server.broker.requests.fetch_reader import ReadLimits, read_partition
+from kcli_server.broker.requests.fetch_reader import FetchResult, Follower
 from kcli_server.broker.staged_writes import StagedWrites
 from kcli_server.log.log_owner import LogContext
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.model.log_settings import LogSettings
-from kcli_server.replication.fetch_sessions import SessionPartition
 from kcli_server.replication.partition_follower import BackOff, Locate, Position
 from kcli_server.replication.partition_leader import ProposeIsr
 from tests.sim.disk import MemoryDisk
@@ -262,8 +261,8 @@ class World:
         eligible = known is not None and known.active and known.epoch == epoch
         request = FetchRequest(replica_id=node, isolation_level=0)
         try:
-            tracked = SessionPartition("t", TOPIC, want)
-            row, _ = read_partition(leader.partition, request, tracked, ReadLimits(1_000), (node, epoch, eligible))
+            result = FetchResult(request, Follower(node, epoch, eligible))
+            row = result.read_partition(leader.partition, want, 1_000, minimum_one=True)
         except Rejected as e:
             return PartitionData(0, e.code, -1, current_leader=LeaderIdAndEpoch(), records=b"")
         self.settle(leader)

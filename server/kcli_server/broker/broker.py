@@ -125,7 +125,7 @@ class Broker:
         self.fast_path_hooks = hooks
         self.batch_checks = ProcessQueue(self.logs.workers, "check a batch")
         self.fetch_sessions = FetchSessions(self.config.number("max.incremental.fetch.session.cache.slots"))
-        self.preferred_read_replica = ReadReplicaSelector(self.config, self.clock, environment.image).select
+        self.read_replicas = ReadReplicaSelector(self.config, self.clock, environment.image)
         self.replica_manager = ReplicaManager(
             environment,
             self._settings,

@@ -18,7 +18,7 @@ class BrokerTopicMetrics:
     messages_in, bytes_in    appended by this node as the leader
     bytes_out                sent to consumers
     replicated_in, _out      bytes from leaders, and to followers
-    produces, fetches        partitions in requests, except those that are idle for a follower
+    produces, fetches        partitions in requests, except those that rest in a fetch session
     failed_produces          batches that were refused because of their content
     failed_fetches           reads that failed on this broker
     share_fetches, _acknowledgements   partitions in requests of share groups; also those that failed

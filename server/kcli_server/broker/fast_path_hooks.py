@@ -7,14 +7,13 @@ code.
 from collections.abc import Callable, Collection, Mapping
 from typing import Protocol
 
-from kcli_protocol.ids import BrokerEpoch, NodeId
+from kcli_protocol.ids import BrokerEpoch
 from kcli_protocol.messages.fetch import FetchRequest
 from kcli_protocol.values import value_class
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.log.appendable_log import StageBatches
 from kcli_server.net.node_client import RepeatedRequest
 from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
-from kcli_server.replication.fetch_sessions import FetchSession, SessionPartition
 
 
 class HandleFetchResponses(Protocol):
@@ -36,10 +35,6 @@ class HandleFetchResponses(Protocol):
         ...
 
 
-def _never_idle(partition: Partition, replica: NodeId, session: FetchSession, tracked: SessionPartition) -> bool:
-    return False
-
-
 def _leave_to_fetcher(
     request: FetchRequest,
     partitions: Mapping[Key, Partition],
@@ -55,10 +50,8 @@ def _leave_to_fetcher(
 class FastPathHooks:
     """The functions of the fast paths that are switched on.
 
-    make_idle      leaves a partition out of a follower's fetches until something happens there; False: it does not
     stage_batches  checks and stages produced batches that have nothing special about them
     """
 
-    make_idle: Callable[[Partition, NodeId, FetchSession, SessionPartition], bool] = _never_idle
     handle_responses: HandleFetchResponses = _leave_to_fetcher
     stage_batches: StageBatches | None = None

@@ -103,14 +103,15 @@ class FollowerFetch:
             or replica not in leader.isr  # so no throttle limits it, and it need not join the ISR
             or not leader.is_current_replica(replica, broker_epoch)
             or len(session.awake) != 1
-            or next(iter(session.awake.values())) is not tracked
+            or tracked not in session.awake
             or not self._broker.fetch_sessions.continue_session(
                 session, epoch, broker_epoch, self._broker.clock.now_ms()
             )
         ):
             return None
         want = tracked.want
-        want.fetch_offset, tracked.cached_read, tracked.is_client_current = offset, None, False
+        want.fetch_offset = offset
+        tracked.is_client_current = False
         partition.follower_fetched(replica, offset, want.log_start_offset, broker_epoch)
         if offset < leader.leo:
             began_ms = self._clock.now_ms()

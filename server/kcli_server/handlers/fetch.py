@@ -21,7 +21,7 @@ Source: KIP-74 (limits), KIP-98 (isolation), KIP-227 (sessions), KIP-320 (epochs
 epochs), KIP-73 (throttles), KIP-219 (quotas), KIP-392 (v11), KIP-951 (v16).
 """
 
-from collections.abc import Awaitable, Iterable
+from collections.abc import Awaitable
 from dataclasses import dataclass
 from uuid import UUID
 
@@ -40,14 +40,14 @@ from kcli_server.broker.partitions.purgatory import DelayedFetch
 from kcli_server.broker.requests.fetch_reader import (
     RESPONSE_BYTES,
     WATERMARK_DELAY_MS,
+    FetchReader,
     FetchResult,
     Follower,
-    read_partitions,
 )
 from kcli_server.broker.requests.leader_hints import end_points
 from kcli_server.log.uncached_reads import LOADS_PER_READ
 from kcli_server.quotas.quota_meters import ClientQuotaMeter
-from kcli_server.replication.fetch_sessions import FINAL_EPOCH, FetchPlan, SessionPartition
+from kcli_server.replication.fetch_sessions import FINAL_EPOCH, FetchPlan
 from kcli_server.request_context import RequestContext
 
 Topics = frozenset[str | UUID]  # by name or id, as the request has them
@@ -63,11 +63,14 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
     if ctx.api_version >= FIRST_STATE_VERSION:
         request.replica_id, broker_epoch = request.replica_state.replica_id, request.replica_state.replica_epoch
     follows, replica = request.replica_id >= 0, NodeId(request.replica_id)
-    follower = (replica, broker_epoch, broker.metadata.may_join_isr(replica, broker_epoch)) if follows else None
+    follower = Follower(replica, broker_epoch, broker.metadata.may_join_isr(replica, broker_epoch)) if follows else None
     is_consumer = request.replica_id == CONSUMER and ctx.api_version >= FIRST_RACK_VERSION
     any_replica = is_consumer or request.replica_id == DEBUGGER
     now_ms = broker.clock.now_ms()
-    plan = broker.fetch_sessions.plan(request, by_id=by_id, is_follower=follows, now_ms=now_ms, draw=broker.rng.below)
+    conditions = None if follows else _consumer_conditions(broker, ctx, request, any_replica)
+    plan = broker.fetch_sessions.plan(
+        request, by_id=by_id, is_follower=follows, now_ms=now_ms, draw=broker.rng.below, conditions=conditions
+    )
     limit = min(request.max_bytes, broker.config.number("fetch.max.bytes"), RESPONSE_BYTES)
     meter = None if follows else ctx.meter
     if meter is not None:
@@ -75,7 +78,8 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
     refused = _refused(broker, ctx, plan, by_id) if request.session_epoch != FINAL_EPOCH and not follows else NONE
     if refused:
         plan = plan.without(refused, by_id=by_id)
-    fetch = _Fetch(broker, ctx, request, plan, limit, by_id, any_replica, meter)
+    reader = FetchReader(broker, request, limit, by_id=by_id, name_leaders=ctx.api_version >= FIRST_HINTS_VERSION)
+    fetch = _Fetch(broker, ctx, request, plan, reader, limit, by_id, any_replica, meter)
     if not follows and len(plan.partitions) > PARTITIONS_A_TURN:
         return fetch.run_in_turns(now_ms + request.max_wait_ms)
     result = fetch.read(follower)
@@ -87,15 +91,16 @@ def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchR
     return fetch.wait(result, fetch.start_waiting(result, wait_ms), now_ms + request.max_wait_ms)
 
 
+def _consumer_conditions(broker: Broker, ctx: RequestContext, request: FetchRequest, any_replica: bool) -> object:
+    """What a consumer's results depend on, besides its partitions and their offsets."""
+    acls = None if broker.authorizer is None else broker.authorizer.authorizer()
+    return acls, ctx.principal, ctx.client_host, request.isolation_level, request.rack_id, any_replica
+
+
 def _refused(broker: Broker, ctx: RequestContext, plan: FetchPlan, by_id: bool) -> Topics:
-    """The topics that the client may not read. If it may read all of a session, the next check is after
-    an ACL change.
-    """
+    """The topics that the client may not read. Partitions that rest were authorized under the same conditions."""
     authorizer, session = broker.authorizer, plan.session
-    if authorizer is None:
-        return NONE
-    reader = authorizer.authorizer(), ctx.principal, ctx.client_host
-    if session is not None and session.reader == reader:
+    if authorizer is None or (session is not None and session.is_authorized):
         return NONE
     names, topics = broker.image.topic_names, dict[str | UUID, str | None]()
     for row in plan.partitions:
@@ -108,7 +113,7 @@ def _refused(broker: Broker, ctx: RequestContext, plan: FetchPlan, by_id: bool) 
         topic for topic, name in topics.items() if name is not None and not authorizer.can_read_topic(*client, name)
     )
     if session is not None and not refused and None not in topics.values():
-        session.reader = reader
+        session.is_authorized = True
     return refused
 
 
@@ -120,31 +125,16 @@ class _Fetch:
     ctx: RequestContext
     request: FetchRequest
     plan: FetchPlan
+    reader: FetchReader
     limit: int
     by_id: bool
     any_replica: bool
     meter: ClientQuotaMeter | None
 
     def read(self, follower: Follower | None, *, is_last_try: bool = False) -> FetchResult:
-        result = FetchResult(follows=self.request.replica_id >= 0, is_last_try=is_last_try)
-        self._read_more(result, self.plan.partitions, follower)
+        result = FetchResult(self.request, follower, any_replica=self.any_replica, is_last_try=is_last_try)
+        self.reader.read(result, self.plan.partitions, self.plan.resting_session)
         return result
-
-    def _read_more(
-        self, result: FetchResult, partitions: Iterable[SessionPartition], follower: Follower | None
-    ) -> None:
-        read_partitions(
-            result,
-            partitions,
-            self.broker,
-            self.request,
-            self.plan,
-            self.limit,
-            by_id=self.by_id,
-            follower=follower,
-            any_replica=self.any_replica,
-            name_leaders=self.ctx.api_version >= FIRST_HINTS_VERSION,
-        )
 
     def is_complete(self, result: FetchResult) -> bool:
         return result.must_answer or result.size >= min(self.request.min_bytes, self.limit)
@@ -185,34 +175,35 @@ class _Fetch:
     async def run_in_turns(self, deadline_ms: int) -> FetchResponse:
         """Read thousands of partitions of one consumer in several turns of the event loop."""
         while True:
-            result = await self._read_in_turns(FetchResult())
+            wake_count = self.plan.wake_count
+            result = await self._read_in_turns(is_last_try=False)
             for loads in range(1, LOADS_PER_READ + 1):
                 if result.uncached:
                     await load_into_cache(self.broker.logs, result.uncached, RESPONSE_BYTES)
-                    result = await self._read_in_turns(FetchResult(is_last_try=loads == LOADS_PER_READ))
+                    result = await self._read_in_turns(is_last_try=loads == LOADS_PER_READ)
             wait_ms = deadline_ms - self.broker.clock.now_ms()
             if wait_ms <= 0 or self.is_complete(result):
                 break
-            if not _has_new_records(result):
+            if self.plan.wake_count == wake_count and not _has_new_records(result):
                 delayed_fetch = self.start_waiting(result, wait_ms)
                 if not await delayed_fetch.wait() and delayed_fetch.quiet:
                     break
         return _response(self.broker, self.ctx, self.plan, result, self.by_id, self.meter)
 
-    async def _read_in_turns(self, result: FetchResult) -> FetchResult:
-        rows = self.plan.partitions
-        for at in range(0, len(rows), PARTITIONS_A_TURN):
+    async def _read_in_turns(self, *, is_last_try: bool) -> FetchResult:
+        self.plan = plan = self.plan.after_wait()
+        result = FetchResult(self.request, None, any_replica=self.any_replica, is_last_try=is_last_try)
+        for at in range(0, len(plan.partitions), PARTITIONS_A_TURN):
             await self.broker.loop_turns.next_turn()
-            self._read_more(result, rows[at : at + PARTITIONS_A_TURN], None)
+            self.reader.read(result, plan.partitions[at : at + PARTITIONS_A_TURN], plan.resting_session)
         return result
 
 
 def _has_new_records(result: FetchResult) -> bool:
     """Whether a partition has got new records since it was read, of which no waiting fetch would be notified."""
-    rows = (row for row in result.rows if row is not None and not row.error_code)
     return any(
         (partition.hw, partition.lso) != (row.high_watermark, row.last_stable_offset)
-        for partition, row in zip(result.partitions, rows, strict=True)
+        for partition, row in result.rows_without_error()
     )
 
 
@@ -231,10 +222,13 @@ def _response(
     topics: list[FetchableTopicResponse] = []
     rows_by_topic: dict[str | UUID, list[PartitionData]] = {}
     leaders: set[int] = set()
+    topic: str | UUID | None = None
+    rows: list[PartitionData] = []
     for tracked, row in plan.changed_partitions(result.rows):
-        rows = rows_by_topic.setdefault(tracked.topic_id if by_id else tracked.topic, [])
-        if not rows:
-            topics.append(FetchableTopicResponse(tracked.topic, tracked.topic_id, rows))
+        if (next_topic := tracked.topic_id if by_id else tracked.topic) is not topic:
+            topic, rows = next_topic, rows_by_topic.setdefault(next_topic, [])
+            if not rows:
+                topics.append(FetchableTopicResponse(tracked.topic, tracked.topic_id, rows))
         rows.append(row)
         if row.current_leader.leader_id != NO_LEADER:
             leaders.add(row.current_leader.leader_id)

@@ -70,6 +70,7 @@ class Interceptor:
     def _answer_waiting_fetches(self) -> None:
         """Consumers that wait for records send their Fetch again. Otherwise they would get the next batch intact."""
         for partition in self.broker.replica_manager:
+            partition.wake_idle()  # so that `polls` has the fetches in which it rests, too
             for fetch in list(partition.polls):
                 if isinstance(fetch, DelayedFetch) and not fetch.follows:
                     fetch.expire()

@@ -245,6 +245,7 @@ class PartitionLog(AppendableLog):
     def abandon(self) -> None:
         """Close the files and refuse everything from now on: the log is being deleted."""
         self.failed = True
+        self.notify_change()
         self.close_files()
 
     def close_files(self) -> None:

@@ -54,6 +54,8 @@ class SegmentedLog:
         self.recovery_point = loaded.recovery_point
         self.hw = loaded.log_start  # as last reported; LogManager keeps it in a checkpoint
         self.failed = False
+        # Called when reads get other results for another reason than an append: a new start or end, or a failure.
+        self.on_change: Callable[[], None] | None = None
         self.files, self.segments = context.files, loaded.segments
         self._disk, self._jitter = self.files.disk, context.jitter
         self.epochs_file = LeaderEpochCheckpoint(self._disk, path, loaded.epochs)
@@ -105,6 +107,10 @@ class SegmentedLog:
     def load_into_cache(self, part: UncachedPart, on_loaded: Callable[[], None]) -> None:
         self.owner.run_in_thread(LoadIntoCache(self._disk, [part], on_loaded), READS)
 
+    def notify_change(self) -> None:
+        if self.on_change is not None:
+            self.on_change()
+
     # -- failing
 
     def _raise_if_failed(self) -> None:
@@ -117,6 +123,7 @@ class SegmentedLog:
             self.failed = True
             log.error("The log in %s failed: %s", self.path, error)
             self._pending.clear()
+            self.notify_change()
             self.owner.log_failed(self, error)
         raise StorageFailed(f"The log in {self.path} failed: {error.strerror or error}") from error
 

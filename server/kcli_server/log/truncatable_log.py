@@ -83,6 +83,7 @@ class TruncatableLog(SegmentedLog):
         self.epochs.truncate_end(offset)
         self._changed = True
         self.unsynced.discard_offsets()
+        self.notify_change()
 
     def _run_truncation(self, steps: Iterator[FilesToSync], *, in_background: bool) -> None:
         self.truncation = Truncation(self, steps)
@@ -114,6 +115,7 @@ class TruncatableLog(SegmentedLog):
         self.hw = max(self.hw, offset)
         self.epochs.truncate_start(offset)
         self._changed = True
+        self.notify_change()
 
     def drop_oldest(self) -> None:
         """Remove the first segment of a log that has others; its files already have their deleted names, durably."""

@@ -55,6 +55,8 @@ class LogToTruncate(Protocol):
 
     def mark_deleted(self, segment: LogSegment) -> None: ...
 
+    def notify_change(self) -> None: ...
+
 
 class Truncation:
     def __init__(self, log: LogToTruncate, steps: Iterator[FilesToSync]) -> None:
@@ -118,6 +120,7 @@ def truncate_in_steps(log: LogToTruncate, removed: list[LogSegment]) -> Iterator
     for _ in producer_state_replay.replay_in_steps(log.segments, producers, start, log.leo):
         yield NOTHING_TO_SYNC
     log.producers = producers
+    log.notify_change()  # of the last stable offset
     yield from _sync_end(log)
 
 

@@ -8,8 +8,8 @@ A session outlives its connection, so their number is limited (max.incremental.f
 session may replace any consumer's; a consumer's may replace one that was not used for two minutes, or one that is older
 than that and smaller. A client without a slot gets full responses and session id 0.
 
-A follower has thousands of partitions, most of them idle. Partitions whose records and offsets the follower already has
-are not read until something happens there: they rest, and a request costs only the others.
+A session may have thousands of partitions, most of them idle. Partitions whose records and offsets the client already
+has are not read until something happens there: they rest, and a request costs only the others.
 
 Source: KIP-227, KIP-516 (topic ids).
 """
@@ -25,9 +25,6 @@ from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, Partition
 NO_SESSION = 0
 FIRST_EPOCH, FINAL_EPOCH = 0, -1
 EVICTABLE_AFTER_MS = 120_000
-READ_ALL_INTERVAL_MS = (
-    30_000  # then all partitions are read again: retention moves the start of a log without waking them
-)
 MAX_PARTITIONS = 100_000  # in one session; a request for more gets full answers
 INT_MAX = 2**31 - 1
 NEVER_SENT = -1
@@ -35,13 +32,21 @@ NEVER_SENT = -1
 Key = tuple[str | UUID, int]  # topic name or id, partition
 
 
-@dataclass(slots=True)
+class IdleState(Protocol):
+    """The rest of one partition in one session."""
+
+    def end(self) -> None:
+        """Read the partition again: calls `FetchSession.wake`."""
+        ...
+
+
+@dataclass(slots=True, eq=False)
 class SessionPartition:
     """One partition that a client wants, and what was last sent to the client about it.
 
-    is_client_current      whether the client certainly knows that. A follower that names a partition again may have
-                           changed its offset while the last response was on its way, and may have ignored it
-    cached_read            whatever the shell keeps of its last read, to make the next one quick; None: read in full
+    is_client_current  whether the client certainly knows that. A follower that names a partition again may have
+                       changed its offset while the last response was on its way, and may have ignored it
+    idle_state         None unless the partition rests
     """
 
     topic: str
@@ -50,15 +55,15 @@ class SessionPartition:
     hw: int = NEVER_SENT
     log_start_offset: int = NEVER_SENT
     is_client_current: bool = False
-    cached_read: Any = None
+    idle_state: IdleState | None = None
 
     def needs_update(self, hw: int, log_start_offset: int) -> bool:
         """Whether a follower that has all records should soon get this high watermark and log start."""
         return self.hw != NEVER_SENT and (self.hw < hw or self.log_start_offset < log_start_offset)
 
-    def record_response(self, row: PartitionData) -> bool:
-        """Remember what `row` reports; return whether any of it is new."""
-        is_new = bool(
+    def is_new(self, row: PartitionData) -> bool:
+        """Whether `row` reports anything that the client does not know."""
+        return bool(
             row.records
             or not self.is_client_current
             or row.error_code
@@ -67,28 +72,26 @@ class SessionPartition:
             or row.preferred_read_replica != -1
             or row.diverging_epoch.epoch != -1
         )
+
+    def record_response(self, row: PartitionData) -> None:
+        """Remember what `row` reports, because it is sent."""
         # A result after an error is new even if it is the same as before the error; a follower whose log diverges
         # truncates it, and ignores everything else in that response.
         is_ignored = row.error_code or row.diverging_epoch.end_offset >= 0
         self.hw = NEVER_SENT if is_ignored else row.high_watermark
         self.log_start_offset = row.log_start_offset
         self.is_client_current = True
-        return is_new
-
-
-class IdleState(Protocol):
-    def end(self) -> None:
-        """Read the partition again: calls `FetchSession.wake`."""
-        ...
 
 
 @dataclass(slots=True, eq=False)
 class FetchSession:
     """The partitions that a client fetches again and again, so that its requests need name only changes.
 
-    awake     the partitions that a request reads, in turn; for a consumer, all of them
-    polls     the shell's waiting requests of this session: they are notified of what wakes
-    reader    whatever the shell keeps about the authorization to read all of it; None: check again
+    awake          the partitions that a request reads, in turn; the others rest
+    wake_count     how often a partition has woken
+    polls          the shell's waiting requests of this session: they are notified of what wakes
+    conditions     what the last request's results depended on, besides its partitions
+    is_authorized  whether the client may read all partitions under these conditions; False: the shell has to check
     """
 
     id: int
@@ -98,74 +101,82 @@ class FetchSession:
     used_ms: int
     epoch: int = FIRST_EPOCH + 1  # of the next request
     partitions: dict[Key, SessionPartition] = field(default_factory=dict)
-    awake: dict[Key, SessionPartition] = field(init=False)
+    awake: dict[SessionPartition, None] = field(init=False)
+    wake_count: int = 0
     polls: dict[Any, None] = field(default_factory=dict)
-    reader: Any = None
-    _idle_states: dict[Key, IdleState] = field(default_factory=dict)
-    _broker_epoch: int = -1
-    _all_read_ms: int = field(init=False)
+    conditions: object = None
+    is_authorized: bool = False
+    broker_epoch: int = -1  # of a follower
 
     def __post_init__(self) -> None:
-        self.awake = dict(self.partitions) if self.is_follower else self.partitions
-        self._all_read_ms = self.created_ms
+        self.awake = dict.fromkeys(self.partitions.values())
 
-    def rest(self, partition: SessionPartition, rest: IdleState) -> None:
-        """Do not read this partition until `rest` ends."""
-        key = _key(partition, self.by_id)
-        del self.awake[key]
-        self._idle_states[key] = rest
+    def rest(self, partition: SessionPartition, idle_state: IdleState) -> None:
+        """Do not read this partition until `idle_state` ends."""
+        del self.awake[partition]
+        partition.idle_state = idle_state
 
     def wake(self, partition: SessionPartition) -> None:
-        key = _key(partition, self.by_id)
-        if self._idle_states.pop(key, None) is not None:
-            self.awake[key] = partition
+        partition.idle_state = None
+        self.awake[partition] = None
+        self.wake_count += 1
 
     def wake_all(self) -> None:
-        for rest in list(self._idle_states.values()):
-            rest.end()
+        for partition in self.partitions.values():
+            if partition.idle_state is not None:
+                partition.idle_state.end()
 
-    def must_read_all(self, broker_epoch: int, now_ms: int) -> bool:
-        """Whether it is time to read all partitions, including those at rest."""
-        return self._broker_epoch != broker_epoch or now_ms - self._all_read_ms >= READ_ALL_INTERVAL_MS
-
-    def update(self, request: FetchRequest, now_ms: int) -> None:
+    def update(self, request: FetchRequest, conditions: object) -> None:
         """Add, change and remove partitions as an incremental request says."""
-        if self.must_read_all(request.replica_state.replica_epoch, now_ms):
-            self._broker_epoch, self._all_read_ms = request.replica_state.replica_epoch, now_ms
+        if conditions != self.conditions or request.replica_state.replica_epoch != self.broker_epoch:
+            self.conditions = conditions
+            self.broker_epoch = request.replica_state.replica_epoch
+            self.is_authorized = False
             self.wake_all()
-        for key, partition in _wanted(request, self.by_id):
-            self._end_rest(key)
-            former = self.partitions.get(key)
-            if former is None:
-                self.partitions[key] = self.awake[key] = partition
-                self.reader = None
-            else:
-                former.want = partition.want
-                former.is_client_current = former.is_client_current and not self.is_follower
-        for topic in request.forgotten_topics_data:
-            for index in topic.partitions:
-                key = topic.topic_id if self.by_id else topic.topic, index
-                self._end_rest(key)
-                self.partitions.pop(key, None)
-                self.awake.pop(key, None)
+        for topic in request.topics:
+            name = topic.topic_id if self.by_id else topic.topic
+            for want in topic.partitions:
+                partition = self.partitions.get((name, want.partition))
+                if partition is None:
+                    partition = SessionPartition(topic.topic, topic.topic_id, want)
+                    self.partitions[name, want.partition] = partition
+                    self.awake[partition] = None
+                    self.is_authorized = False
+                elif partition.idle_state is not None:
+                    partition.idle_state.end()
+                partition.want = want
+                if self.is_follower:
+                    partition.is_client_current = False
+        for forgotten in request.forgotten_topics_data:
+            for index in forgotten.partitions:
+                self._forget((forgotten.topic_id if self.by_id else forgotten.topic, index))
 
-    def _end_rest(self, key: Key) -> None:
-        rest = self._idle_states.get(key)
-        if rest is not None:
-            rest.end()
+    def _forget(self, key: Key) -> None:
+        partition = self.partitions.pop(key, None)
+        if partition is not None:
+            if partition.idle_state is not None:
+                partition.idle_state.end()
+            del self.awake[partition]
+
+    def close(self) -> None:
+        """End the session. A request that still waits is answered, but lets no partition rest."""
+        self.epoch = FINAL_EPOCH
+        self.wake_all()
 
 
 @dataclass(slots=True)
 class FetchPlan:
     """The partitions to read for one request, in order, and its session.
 
-    session  None: answer with session id 0
-    refused  partitions that the client may not read; each response says so
+    session     None: answer with session id 0
+    next_epoch  the session's epoch as long as this request is its latest one
+    refused     partitions that the client may not read; each response says so
     """
 
     partitions: Sequence[SessionPartition]
     session: FetchSession | None
     full: bool
+    next_epoch: int = FINAL_EPOCH
     refused: Sequence[SessionPartition] = ()
 
     @property
@@ -178,22 +189,40 @@ class FetchPlan:
         return {} if self.session is None else self.session.polls
 
     @property
+    def resting_session(self) -> FetchSession | None:
+        """The session, if this request may let partitions rest there, and has to read those that wake.
+
+        A full request reports all partitions. A request that was overtaken must not read those of the later one, for
+        which it is not authorized.
+        """
+        session = self.session
+        return session if session is not None and not self.full and session.epoch == self.next_epoch else None
+
+    @property
+    def wake_count(self) -> int:
+        return 0 if self.session is None else self.session.wake_count
+
+    @property
     def is_empty(self) -> bool:
-        """Whether there is nothing to wait for; a follower's session has partitions even if all are at rest."""
-        return not self.partitions and (self.session is None or not self.session.is_follower)
+        """Whether there is nothing to wait for: no partition to read, and none that rests."""
+        session = self.session
+        return not self.partitions and (session is None or len(session.awake) == len(session.partitions))
 
     def without(self, topics: Container[str | UUID], *, by_id: bool) -> "FetchPlan":
         """The same, with the partitions of these topics refused."""
         rows, refused = list[SessionPartition](), list[SessionPartition]()
         for row in self.partitions:
             (refused if (row.topic_id if by_id else row.topic) in topics else rows).append(row)
-        return FetchPlan(rows, self.session, self.full, refused)
+        return FetchPlan(rows, self.session, self.full, self.next_epoch, refused)
 
     def after_wait(self) -> "FetchPlan":
         """The plan for reading again after a wait: with the partitions that woke meanwhile."""
-        if self.session is None or not self.session.is_follower:
+        session = self.resting_session
+        if session is None:
             return self
-        return FetchPlan(tuple(self.session.awake.values()), self.session, self.full)
+        refused = set(self.refused)
+        partitions = tuple([partition for partition in session.awake if partition not in refused])
+        return FetchPlan(partitions, session, self.full, self.next_epoch, self.refused)
 
     def changed_partitions(
         self, rows: Sequence[PartitionData | None]
@@ -202,19 +231,19 @@ class FetchPlan:
 
         Partitions that returned records move behind the others, so that each gets its turn when responses are full.
         """
-        answered = [(partition, row) for partition, row in zip(self.partitions, rows, strict=True) if row is not None]
-        if self.refused:
-            answered += [(partition, _refusal(partition)) for partition in self.refused]
-        if self.session is None:
-            return answered
-        new_results = [pair for pair in answered if pair[0].record_response(pair[1]) or self.full]
-        awake = self.session.awake
-        for partition, row in new_results:
-            if row.records:
-                key = _key(partition, self.session.by_id)
-                if awake.get(key) is partition:
-                    awake[key] = awake.pop(key)
-        return new_results
+        results = [
+            (partition, row)
+            for partition, row in zip(self.partitions, rows, strict=True)
+            if row is not None and (self.full or partition.is_new(row))
+        ]
+        results += [(partition, _refusal(partition)) for partition in self.refused]
+        if self.session is not None:
+            awake = self.session.awake
+            for partition, row in results:
+                partition.record_response(row)
+                if row.records and partition in awake:
+                    awake[partition] = awake.pop(partition)
+        return results
 
 
 class FetchSessions:
@@ -227,13 +256,21 @@ class FetchSessions:
         return len(self._sessions)
 
     def plan(
-        self, request: FetchRequest, *, by_id: bool, is_follower: bool, now_ms: int, draw: Callable[[int], int]
+        self,
+        request: FetchRequest,
+        *,
+        by_id: bool,
+        is_follower: bool,
+        now_ms: int,
+        draw: Callable[[int], int],
+        conditions: object = None,
     ) -> FetchPlan:
         """Return the partitions that `request` wants.
 
-        by_id   whether it names topics by id (version 13 and later)
-        draw    a uniform draw from [0, n)
-        raises  Rejected: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR
+        by_id       whether it names topics by id (version 13 and later)
+        draw        a uniform draw from [0, n)
+        conditions  whatever else the results depend on; if they have changed, partitions that rest are read again
+        raises      Rejected: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR
         """
         if request.session_epoch in (FIRST_EPOCH, FINAL_EPOCH):
             self._drop(request.session_id)
@@ -245,6 +282,7 @@ class FetchSessions:
                 and self._make_room(len(partitions), is_follower, now_ms)
             ):
                 session = FetchSession(self._new_id(draw), by_id, is_follower, now_ms, now_ms, partitions=partitions)
+                session.conditions = conditions
                 self._sessions[session.id] = session
             return FetchPlan(tuple(partitions.values()), session, full=True)
         session = self._sessions.get(request.session_id)
@@ -255,13 +293,13 @@ class FetchSessions:
         if session.by_id != by_id:
             raise Rejected(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
         session.used_ms = now_ms
-        session.update(request, now_ms)
+        session.update(request, conditions)
         del self._sessions[session.id]
         if not session.partitions or len(session.partitions) > MAX_PARTITIONS:
-            session.wake_all()
+            session.close()
             return FetchPlan(tuple(session.partitions.values()), None, full=True)
         self._advance_epoch(session)
-        return FetchPlan(tuple(session.awake.values()), session, full=False)
+        return FetchPlan(tuple(session.awake), session, full=False, next_epoch=session.epoch)
 
     def withhold(self, plan: FetchPlan) -> int:
         """Answer without partitions: a new session is not created, an existing one continues. Returns its id."""
@@ -279,7 +317,7 @@ class FetchSessions:
         Returns False if nothing was done; then `plan` must process it.
         """
         is_known = self._sessions.get(session.id) is session
-        if not is_known or session.epoch != epoch or session.must_read_all(broker_epoch, now_ms):
+        if not is_known or session.epoch != epoch or session.broker_epoch != broker_epoch:
             return False
         session.used_ms = now_ms
         del self._sessions[session.id]
@@ -293,7 +331,7 @@ class FetchSessions:
     def _drop(self, id_: int) -> None:
         session = self._sessions.pop(id_, None)
         if session is not None:
-            session.wake_all()
+            session.close()
 
     def _make_room(self, size: int, is_follower: bool, now_ms: int) -> bool:
         if size > MAX_PARTITIONS or self._slots <= 0:
@@ -334,7 +372,3 @@ def _wanted(request: FetchRequest, by_id: bool) -> Iterator[tuple[Key, SessionPa
 def _refusal(partition: SessionPartition) -> PartitionData:
     code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
     return PartitionData(partition.want.partition, code, -1, records=b"")
-
-
-def _key(partition: SessionPartition, by_id: bool) -> Key:
-    return partition.topic_id if by_id else partition.topic, partition.want.partition

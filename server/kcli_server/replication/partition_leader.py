@@ -155,30 +155,16 @@ class PartitionLeader:
             return self._propose_with(replica) + self._advance_hw()
         return self._advance_hw()
 
-    def kept_up(self, replica: NodeId, offset: int, now_ms: int, broker_epoch: int, *, eligible: bool = True) -> bool:
-        """Note that a follower fetches again from `offset`, the end of the log.
-
-        Returns False if `fetched` has to be called, which does the whole work.
-
-        Short, because a follower does this for thousands of idle partitions at a time, in sync or about to be.
-        """
-        f = self._followers.get(replica)
-        if f is None or f.leo != offset or offset != self.leo or f.broker_epoch != broker_epoch:
-            return False
-        if eligible and replica not in self.maximal_isr and not self._sent:
-            return False
-        f.caught_up_ms = f.fetched_ms = now_ms
-        return True
-
     def start_rest(self, replica: NodeId, session: Pulse) -> bool:
-        """After `kept_up`: whether this follower needs no response until the log grows or the metadata changes.
+        """After `fetched`: whether this follower needs no response until the log grows or the metadata changes.
 
         A follower that could join the ISR waits for the end of a proposal in flight, even if that is for another one.
         Until `end_rest`, each fetch of its session counts as a fetch of this partition.
         """
-        if self.hw != self.leo or not (self._sent or replica in self.maximal_isr):
+        follower = self._followers[replica]
+        if not follower.leo == self.hw == self.leo or not (self._sent or replica in self.maximal_isr):
             return False
-        self._followers[replica].rests_in = session
+        follower.rests_in = session
         return True
 
     def end_rest(self, replica: NodeId) -> None:

@@ -34,7 +34,7 @@ from kcli_server.metadata.image import RECOVERING
 from kcli_server.metadata.image import Partition as Registration
 from kcli_server.ports import Clock
 from kcli_server.replication import partition_follower, partition_leader
-from kcli_server.replication.fetch_sessions import IdleState
+from kcli_server.replication.fetch_sessions import IdleState, SessionPartition
 from kcli_server.replication.partition_follower import BackOff, Locate, PartitionFollower, Position
 from kcli_server.replication.partition_leader import HwAdvanced, PartitionLeader, ProposeIsr
 
@@ -87,8 +87,8 @@ class Partition:
         self.partition_epoch = -1
         self.in_sync = False  # according to the metadata
         self.polls: dict[FetchWaiter, None] = {}
-        # The fetches of these followers leave this partition out until something happens.
-        self.idle_followers: dict[NodeId, IdleState] = {}
+        # The fetches of these followers and consumers leave this partition out until something happens.
+        self.idle_readers: dict[NodeId | SessionPartition, IdleState] = {}
         self.high_watermark_waiters = OffsetWaiters()
         self.log_start_waiters = OffsetWaiters()  # for the log start offset of all replicas
         self._host = host
@@ -97,6 +97,7 @@ class Partition:
         self._staged_bytes = 0
         self._uncommitted_bytes = 0
         self._has_staged = False
+        log.on_change = self.wake_idle
 
     def __str__(self) -> str:
         return f"{self.topic}-{self.index}"
@@ -165,7 +166,7 @@ class Partition:
         isr, epoch = frozenset(registration.isr), registration.partition_epoch
         effects = leader.registered(registration.replicas, isr, epoch, self._clock.now_ms())
         self._apply_leader_effects(effects + leader.min_isr_set(min_isr))
-        self._wake_idle()
+        self.wake_idle()
 
     def _follow(self, registration: Registration) -> None:
         """Accept appends from the leader only; without a leader, wait for one."""
@@ -175,12 +176,12 @@ class Partition:
             self.log.epochs.truncate_end(self.log.leo)
             self.follower = PartitionFollower(registration.leader_epoch, self.log, self._hw)
 
-    def _wake_idle(self) -> None:
-        """Something happens here: include the partition in the fetches of idle followers again, and in `tick`."""
+    def wake_idle(self) -> None:
+        """Something happens here: include the partition in the fetches of idle readers again, and in `tick`."""
         self._host.ticking[self] = None
-        if self.idle_followers:
-            for idle_follower in list(self.idle_followers.values()):
-                idle_follower.end()
+        if self.idle_readers:
+            for idle_reader in list(self.idle_readers.values()):
+                idle_reader.end()
 
     def _step_down(self) -> None:
         self._hw = self.hw
@@ -192,7 +193,10 @@ class Partition:
         """Continue with a log in another directory, which holds everything that the former one held."""
         hw = self.hw
         assert log.leo >= hw
+        self.log.on_change = None
         self.log, log.hw = log, hw
+        log.on_change = self.wake_idle
+        self.wake_idle()
         if self.leader is not None:
             log.epochs.assign(self.leader.epoch, self.leader.epoch_start)  # the epoch may have no record yet
         elif self.follower is not None:
@@ -200,10 +204,11 @@ class Partition:
 
     def close(self) -> None:
         """Stop serving: the replica was removed, or the node stops. The log is closed by its owner."""
+        self.log.on_change = None
         self._step_down()
 
     def _wake_all(self) -> None:
-        self._wake_idle()
+        self.wake_idle()
         self.high_watermark_waiters.release_all()
         self.log_start_waiters.release_all()
         for poll in list(self.polls):
@@ -293,7 +298,7 @@ class Partition:
         self._uncommitted_bytes += size
         self.metrics.bytes_in += size
         self.metrics.messages_in += self.log.leo - self.leader.leo
-        self._wake_idle()
+        self.wake_idle()
         self._apply_leader_effects(self.leader.appended(self.log.leo))
         followers = self.polls and [poll for poll in self.polls if poll.follows]
         if followers:  # after `appended`: they read at once
@@ -345,7 +350,7 @@ class Partition:
     def proposal_refused(self) -> None:
         if self.leader is not None:
             self._apply_leader_effects(self.leader.proposal_refused())
-            self._wake_idle()  # idle followers may have counted on the new ISR
+            self.wake_idle()  # idle followers may have counted on the new ISR
 
     def _apply_leader_effects(self, effects: tuple[partition_leader.Effect, ...]) -> None:
         for effect in effects:
@@ -415,13 +420,16 @@ class Partition:
     def _set_high_watermark(self, hw: int) -> None:
         size, self._uncommitted_bytes = self._uncommitted_bytes, 0
         self.log.hw = hw
+        if self.idle_readers:
+            self.wake_idle()
         if self.high_watermark_waiters:
             self.high_watermark_waiters.advance(hw)
         # A reader that waits for the end of a transaction may now read all of it.
         transaction_completed = self.log.producers.forget_completed(hw)
         if self.polls:
             for poll in [p for p in self.polls if not p.follows]:
-                poll.wake() if transaction_completed else poll.data_added(size)
+                # An earlier advance may have counted these bytes already.
+                poll.wake() if transaction_completed else poll.data_added(max(size, 1))
 
     # reads
 
@@ -462,7 +470,7 @@ class Partition:
         offset = leader.hw if offset == TO_HW else offset
         if not 0 <= offset <= leader.hw:
             raise Rejected(ErrorCode.OFFSET_OUT_OF_RANGE)
-        self._wake_idle()
+        self.wake_idle()
         if offset > self.log.log_start_offset:
             self.log.advance_log_start(offset)
             for poll in [p for p in self.polls if p.follows]:

@@ -21,6 +21,10 @@ class ReadReplicaSelector:
         selector = config.values["replica.selector.class"]
         self._select = SELECTORS[selector] if isinstance(selector, str) else None
 
+    def may_select(self, rack: str) -> bool:
+        """Whether `select` may ever name another replica for a consumer in this rack."""
+        return self._select is not None and bool(rack) and rack != self._rack_of(self._node_id)
+
     def select(self, partition: Partition, rack: str, offset: int) -> NodeId | None:
         """The replica from which a consumer in this rack should read `offset`, or None for this one."""
         if partition.leader is None or self._select is None:

@@ -7,8 +7,8 @@ from kcli_server.model.settings.declare import HONOURED, LOW, long, text, words
 from kcli_server.model.settings.definition import Table, table
 from kcli_server.model.settings.validators import AT_LEAST_0, AddressOrNone, EachOf
 
-FAST_PATHS = ("produce", "follower-fetch", "fetch-from-leader", "consumer-fetch", "idle-partitions")
-FORMER_FAST_PATHS = ("read-ahead",)  # accepted, as existing files may have them
+FAST_PATHS = ("produce", "follower-fetch", "fetch-from-leader", "consumer-fetch")
+FORMER_FAST_PATHS = ("read-ahead", "idle-partitions")  # accepted, as existing files may have them
 
 EXTENSIONS: Table = table(
     (

@@ -109,17 +109,16 @@ def test_a_replica_can_join_an_unsent_proposal() -> None:
     assert p.maximal_isr == {ONE, TWO, THREE}
 
 
-def test_fetches_of_a_replica_that_could_join_are_short_during_a_proposal() -> None:
+def test_a_replica_that_could_join_rests_during_a_proposal() -> None:
     """With thousands of partitions, proposals take a while: the waiting replicas would be checked again and again."""
     p, session = leader({ONE}), FetchSession(7, by_id=True, is_follower=True, created_ms=0, used_ms=0)
     p.fetched(TWO, 0, now_ms=1, broker_epoch=1)
     p.proposal_sent()
     p.fetched(THREE, 0, now_ms=1, broker_epoch=1)
-    assert p.kept_up(THREE, 0, 2, 1)
     assert p.start_rest(THREE, session)
     p.registered((ONE, TWO, THREE), frozenset({ONE, TWO}), 8, now_ms=3)
     p.end_rest(THREE)
-    assert not p.kept_up(THREE, 0, 4, 1), "now it can join"
+    assert not p.start_rest(THREE, session), "now it can join"
 
 
 def test_removal_is_proposed_for_a_replica_that_lags_too_long() -> None:
@@ -193,32 +192,3 @@ def test_the_hw_is_on_every_member_of_the_isr(steps: list[tuple[Any, int]]) -> N
             p.fetched(step, ends[step], now_ms=1)
         hw = max(hw, min(p.leo, *ends.values()))
         assert p.hw == hw
-
-
-@given(
-    st.lists(
-        st.tuples(st.sampled_from(["append", "fetch", "tick", "leave", "join"]), st.integers(0, 3), st.integers(1, 3)),
-        max_size=40,
-    )
-)
-def test_kept_up_has_the_same_result_as_fetched(
-    steps: list[tuple[str, int, int]],
-) -> None:
-    short, long, now_ms, epoch = leader({ONE, TWO}, max_lag_ms=3), leader({ONE, TWO}, max_lag_ms=3), 0, 7
-    for what, behind, number in steps:
-        now_ms += number
-        offset = max(0, long.leo - behind)
-        if what == "append":
-            assert short.appended(short.leo + number) == long.appended(long.leo + number)
-        elif what == "fetch":
-            took = short.kept_up(TWO, offset, now_ms, 1)
-            effects = long.fetched(TWO, offset, now_ms, broker_epoch=1)
-            assert effects == (() if took else short.fetched(TWO, offset, now_ms, broker_epoch=1))
-        elif what == "tick":
-            assert short.ticked(now_ms) == long.ticked(now_ms)
-        else:
-            epoch += 1
-            isr = frozenset({ONE, TWO} if what == "join" else {ONE})
-            for each in (short, long):
-                each.registered((ONE, TWO), isr, epoch, now_ms)
-    assert short._followers == long._followers

@@ -7,10 +7,9 @@ from collections.abc import Callable
 import pytest
 
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState
+from kcli_server.broker.partitions.idle_partitions import rest_follower
 from kcli_server.broker.partitions.purgatory import DelayedFetch
-from kcli_server.fast_paths.idle_partitions import make_idle
 from kcli_server.replication.fetch_sessions import (
-    READ_ALL_INTERVAL_MS,
     FetchPlan,
     FetchSession,
     FetchSessions,
@@ -32,14 +31,14 @@ class Resting:
         self.session = self._session(self.fetch(0, AT_START, epoch=0))
         assert self.fetch(0).partitions == self.awake()
         (tracked,) = self.awake()
-        assert make_idle(self.partition, TWO, self.session, tracked)
+        assert rest_follower(self.partition, self.session, tracked, TWO)
 
     def _session(self, plan: FetchPlan) -> FetchSession:
         assert plan.session is not None
         return plan.session
 
     def awake(self) -> tuple[SessionPartition, ...]:
-        return tuple(self.session.awake.values())
+        return tuple(self.session.awake)
 
     def fetch(
         self,
@@ -79,33 +78,34 @@ async def test_who_waits_for_the_session_hears_of_an_append_where_it_rested() ->
     [
         lambda f: f.fetch(10, AT_START),
         lambda f: f.fetch(10, registration=6),
-        lambda f: f.fetch(READ_ALL_INTERVAL_MS),
+        lambda f: f.partition.log.truncate_fully_and_start_at(5),
         lambda f: f.partition.become(registered(replicas=(1, 2), epoch=4, partition_epoch=1), US, 1, 30_000),
         lambda f: f.partition.become(registered(replicas=(1, 2), leader=2, epoch=5, partition_epoch=1), US, 1, 30_000),
         lambda f: f.partition.delete_records(0),
         lambda f: f.partition.close(),
     ],
-    ids=["named", "registered anew", "long rested", "another ISR", "another leader", "records deleted", "closed"],
+    ids=["named", "registered anew", "log start", "another ISR", "another leader", "records deleted", "closed"],
 )
 async def test_it_is_looked_at_again_after(happens: Callable[[Resting], object]) -> None:
     f = Resting()
     happens(f)
     assert len(f.awake()) == 1
-    assert f.partition.idle_followers == {}
+    assert f.partition.idle_readers == {}
 
 
 async def test_what_a_follower_forgets_rests_no_more() -> None:
     f = Resting()
     f.fetch(10, forgets=True)
-    assert (f.awake(), f.partition.idle_followers) == ((), {})
+    assert (f.awake(), f.partition.idle_readers) == ((), {})
 
 
 async def test_a_new_session_of_the_follower_takes_the_place_of_the_old_one() -> None:
     f = Resting()
     old, f.session = f.session, FetchSession(7, by_id=True, is_follower=True, created_ms=0, used_ms=0)
-    f.session.awake[ID, 0] = tracked = SessionPartition("", ID, AT_START)
-    assert make_idle(f.partition, TWO, f.session, tracked)
-    assert (len(old.awake), len(f.awake()), len(f.partition.idle_followers)) == (1, 0, 1)
+    tracked = SessionPartition("", ID, AT_START)
+    f.session.awake[tracked] = None
+    assert rest_follower(f.partition, f.session, tracked, TWO)
+    assert (len(old.awake), len(f.awake()), len(f.partition.idle_readers)) == (1, 0, 1)
 
 
 async def test_who_rests_keeps_up_as_long_as_its_session_fetches() -> None:
@@ -122,4 +122,4 @@ async def test_nobody_rests_below_what_is_not_committed() -> None:
     f = Resting()
     f.world.append()
     (tracked,) = f.awake()
-    assert not make_idle(f.partition, TWO, f.session, tracked)
+    assert not rest_follower(f.partition, f.session, tracked, TWO)

@@ -1,0 +1,57 @@
+"""Partitions that have nothing new for a client rest: its fetches leave them out until something happens there.
+
+A consumer or a follower may fetch thousands of partitions in one session, and most of them are idle. Whatever could
+change the result of a read calls `Partition.wake_idle`: the session reads the partition again, and its waiting fetches
+wait for it, too. What changes on the client's side, such as its offset or its ACLs, wakes it in the session.
+"""
+
+from kcli_protocol.ids import NodeId
+from kcli_server.broker.partitions.partition import Partition
+from kcli_server.replication.fetch_sessions import FetchSession, SessionPartition
+
+
+class IdleReader:
+    """The rest of one partition in one session. `replica` is the follower; None for a consumer."""
+
+    __slots__ = ("_leader", "_partition", "_replica", "_session", "_tracked")
+
+    def __init__(
+        self, partition: Partition, session: FetchSession, tracked: SessionPartition, replica: NodeId | None
+    ) -> None:
+        self._partition = partition
+        self._leader = partition.leader
+        self._session = session
+        self._tracked = tracked
+        self._replica = replica
+
+    def end(self) -> None:
+        """Include the partition in the fetches again."""
+        if self._replica is None:
+            del self._partition.idle_readers[self._tracked]
+        else:
+            del self._partition.idle_readers[self._replica]
+            assert self._leader is not None
+            self._leader.end_rest(self._replica)
+        self._session.wake(self._tracked)
+        for poll in self._session.polls:
+            poll.watch_also(self._partition)
+
+
+def rest_consumer(partition: Partition, session: FetchSession, tracked: SessionPartition) -> None:
+    """Let a partition rest whose consumer has all records that it may read."""
+    idle_reader = IdleReader(partition, session, tracked, None)
+    partition.idle_readers[tracked] = idle_reader
+    session.rest(tracked, idle_reader)
+
+
+def rest_follower(partition: Partition, session: FetchSession, tracked: SessionPartition, replica: NodeId) -> bool:
+    """Let a partition rest whose follower has just fetched and got nothing new; return whether that is possible."""
+    in_former_session = partition.idle_readers.get(replica)
+    if in_former_session is not None:
+        in_former_session.end()
+    if partition.leader is None or not partition.leader.start_rest(replica, session):
+        return False
+    idle_reader = IdleReader(partition, session, tracked, replica)
+    partition.idle_readers[replica] = idle_reader
+    session.rest(tracked, idle_reader)
+    return True
