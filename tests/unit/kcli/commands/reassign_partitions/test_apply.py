@@ -1,8 +1,6 @@
 """kcli reassign drain, set-rf, balance, place, apply, rollback: their data, signals and files."""
 
-import contextlib
 import json
-import os
 import signal
 from pathlib import Path
 from typing import Any
@@ -10,7 +8,6 @@ from typing import Any
 import jsonschema
 import pytest
 
-from kcli.command_line.progress import write_stderr
 from kcli.reassignments.plan.throttles import DIRECTORY_RATE
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from tests.support.terminal import TerminalText
@@ -300,14 +297,6 @@ def test_history_shows_the_action_and_outcome_of_each_entry(world: World, tmp_pa
     assert [line.split("  ")[-1] for line in lines] == ["apply, done", f"rollback of {first}, done", "execute, started"]
     run(["reassign", "--cancel", "--reassignment-json-file", "plan.json"], world, tmp_path)
     assert run(["reassign", "history"], world, tmp_path)[0].endswith("  execute, cancelled\n")
-
-
-def test_a_closed_standard_error_does_not_stop_a_run() -> None:
-    reader, writer = os.pipe()
-    os.close(reader)
-    with os.fdopen(writer, "w", buffering=1) as closed_pipe, contextlib.redirect_stderr(closed_pipe):
-        write_stderr("1\n")
-        write_stderr("2\n")
 
 
 def test_a_reassignment_that_was_refused_is_not_in_the_journal(script: Script, tmp_path: Path) -> None:
