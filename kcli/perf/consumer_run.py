@@ -134,6 +134,7 @@ class ConsumerRun:
     def _load_libraries(self) -> None:
         """Import what reading needs, so that this is not measured."""
         crc32c(b"")
+        fast_reader.postpone_rest_of_aiokafka()
         if not self._task.count_only:
             batch = memoryview(b"".join(OpenBatch(0).close(NONE).pieces()))
             list(fast_reader.record_lists_of_batch(batch, header(batch)))

@@ -2,13 +2,12 @@
 
 kcli and kcli's own broker use the same message tables, so an error in a table would not show between them. For these
 APIs an independent implementation reads and writes the messages. The first use takes 20 ms, mostly for importing the
-package: its producer, consumer and crc32c, which `_package` postpones.
+package: its producer, consumer and crc32c, which `postpone_init` postpones.
 
 A project that has kcli for its tests chooses its own release of kafka-python. So kcli's own messages are used if that
 is not release 3, and always in the process of the tests, which must find its `kafka` as it would without kcli.
 """
 
-import importlib.util
 import sys
 import threading
 import warnings
@@ -18,6 +17,7 @@ from typing import Any
 
 from kcli.client.admin.api_codecs import KEYS, ApiCodec, codec
 from kcli_protocol import api
+from kcli_protocol.lazy_packages import postpone_init
 from kcli_protocol.schema import Struct
 
 # Its message classes are no public interface.
@@ -47,7 +47,7 @@ def _can_use_kafka_python() -> bool:
     is_command_line = "kcli.cli" in sys.modules
     if not is_command_line:
         return False
-    _package("kafka")
+    postpone_init("kafka")
     try:
         from kafka.version import __version__
     except ImportError:
@@ -92,24 +92,6 @@ def _classes(name: str) -> tuple[Any, Any]:
 
     classes = [type(ApiMessage)(name + kind, (ApiMessage,), {}) for kind in ("Request", "Response")]
     return classes[0], classes[1]
-
-
-def _package(name: str) -> None:
-    """Make a package importable without running its __init__ until one of its attributes is used."""
-    spec = importlib.util.find_spec(name)
-    if name in sys.modules or spec is None:
-        return
-    module = sys.modules[name] = importlib.util.module_from_spec(spec)
-    loader = spec.loader
-
-    def load_attribute(attribute: str) -> Any:
-        if attribute.startswith("__") or loader is None:
-            raise AttributeError(attribute)
-        del module.__dict__["__getattr__"]
-        loader.exec_module(module)
-        return getattr(module, attribute)
-
-    module.__dict__["__getattr__"] = load_attribute
 
 
 def _new_message(message: Any, fields: Mapping[str, Any]) -> Any:

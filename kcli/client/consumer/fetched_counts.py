@@ -2,36 +2,22 @@
 
 With a `receive` function every visible record is created and passed to it, as a consumer passes records to an
 application. Without one, batches that resemble earlier ones are only counted, which is several times as fast. Both
-check every CRC. Compressed and transactional batches are handled by `FetchedBatch`, as for every reader.
+check every CRC.
 """
 
-import struct
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
 from kcli.client.consumer.batch_data_size import known_data_size, remember_data_size
 from kcli.client.consumer.fetch_request import FetchedPartition
-from kcli.client.consumer.visible_batches import VisibleBatches
+from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, FetchedChunk
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, record_bounds
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
 from kcli_protocol.records import fast_reader
-from kcli_protocol.records.batch import (
-    CODEC_MASK,
-    CONTROL,
-    CRC_FROM,
-    HEADER_SIZE,
-    LENGTH_END,
-    MAGIC,
-    TRANSACTIONAL,
-    bound_crc32c,
-    header,
-)
+from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, header
 from kcli_protocol.records.fast_reader import FastRecord
 
-# Base offset, length, format, CRC, attributes, last delta, count: what decides about an ordinary batch.
-_ordinary = struct.Struct(">qi4xbIhi30xi").unpack_from
-_SPECIAL = CODEC_MASK | CONTROL | TRANSACTIONAL
 # It gets records, some of them perhaps twice, and returns the bytes of their keys and values.
 Receive = Callable[[Iterable[FastRecord]], int]
 
@@ -69,60 +55,47 @@ def count_partition(
 
     The lengths of the batches have been checked by `decoding.last_header`.
     """
-    records_data, crc32c = row.records, bound_crc32c()
-    visibility = VisibleBatches(row.aborted if committed else ())
-    batch_start, data_end = 0, len(records_data)
-    records = data_bytes = batches = encoded_bytes = 0
-    while batch_start + HEADER_SIZE <= data_end and records < enough:
-        base_offset, length, magic, crc, attributes, last_delta, count = _ordinary(records_data, batch_start)
-        batch_end = batch_start + LENGTH_END + length
-        if batch_end > data_end:
-            break
-        if (
-            magic == MAGIC
-            and base_offset >= position
-            and not attributes & _SPECIAL
-            and (not check or crc32c(records_data[batch_start + CRC_FROM : batch_end], 0) == crc)
-        ):
-            try:
-                if receive is None:
-                    size = known_data_size(records_data, count, batch_start + HEADER_SIZE, batch_end)
-                    data_bytes += _read_data_size(records_data[batch_start:batch_end], count) if size is None else size
-                else:
-                    data_bytes += fast_reader.summarize(records_data[batch_start:batch_end], receive)
-            except (IndexError, Rejected) as error:
-                description = _fetched_batch(row, batch_start, batch_end, position).description
-                raise Corrupt(f"{description} has a record that cannot be read") from error
-            records += count
-            batches += 1
-            encoded_bytes += batch_end - batch_start - HEADER_SIZE
-            position = base_offset + last_delta + 1
-        else:
-            batch = _fetched_batch(row, batch_start, batch_end, position)
-            if check:
-                batch.verify()
-            is_visible = not attributes & (CONTROL | TRANSACTIONAL) or visibility.is_visible(batch)
-            if batch.end > position:
-                position = batch.end
-                if is_visible:
-                    batch_count = _count_batch(batch, receive)
-                    records, data_bytes = records + batch_count.records, data_bytes + batch_count.bytes
-                    batches, encoded_bytes = batches + 1, encoded_bytes + batch_count.encoded_bytes
-        batch_start = batch_end
-    return FetchedCount(records, data_bytes, batches, encoded_bytes), position
+    if enough <= 0:
+        return _total([]), position
+    splitter = ChunkSplitter(row, position, BatchRules(committed=committed, check_crcs=check))
+    counts: list[FetchedCount] = []
+    for chunk in splitter.split():
+        if chunk.stored_count < enough and (count := _count_chunk(chunk, receive)):
+            counts.append(count)
+            enough -= count.records
+            continue
+        for batch in chunk.batches():
+            counts.append(_count_batch(batch, receive))
+            enough -= counts[-1].records
+            if enough <= 0:
+                return _total(counts), batch.end
+    return _total(counts), splitter.position
 
 
-def _read_data_size(batch: memoryview, count: int) -> int:
-    """Read the records of an uncompressed batch for the bytes of their keys and values. Raises Rejected."""
-    size = fast_reader.summarize(batch, record_bytes)
-    remember_data_size(batch[HEADER_SIZE:], count, size)
+def _total(counts: Sequence[FetchedCount]) -> FetchedCount:
+    return FetchedCount(*map(sum, zip(*counts, strict=True))) if counts else FetchedCount(0, 0, 0, 0)
+
+
+def _count_chunk(chunk: FetchedChunk, receive: Receive | None) -> FetchedCount | None:
+    """Read or count all records of a chunk. Returns None if it is compressed, begins inside a batch, or is corrupt."""
+    batches = chunk.batch_data
+    if chunk.attributes & CODEC_MASK or chunk.start > header(batches[0]).base_offset:
+        return None
+    try:
+        size = sum(map(_data_size, batches)) if receive is None else fast_reader.summarize_all(batches, receive)
+    except (IndexError, Rejected):
+        return None
+    return FetchedCount(chunk.stored_count, size, len(batches), sum(map(len, batches)) - len(batches) * HEADER_SIZE)
+
+
+def _data_size(batch: memoryview) -> int:
+    """The bytes of the keys and values in an uncompressed batch. Raises Rejected."""
+    count = header(batch).count
+    size = known_data_size(batch, count, HEADER_SIZE, len(batch))
+    if size is None:
+        size = fast_reader.summarize(batch, record_bytes)
+        remember_data_size(batch[HEADER_SIZE:], count, size)
     return size
-
-
-def _fetched_batch(data: FetchedPartition, batch_start: int, batch_end: int, position: int) -> FetchedBatch:
-    return FetchedBatch(
-        data.topic, data.partition, header(data.records, batch_start), data.records[batch_start:batch_end], position
-    )
 
 
 def _count_batch(batch: FetchedBatch, receive: Receive | None) -> FetchedCount:

@@ -20,14 +20,14 @@ from typing import NamedTuple
 
 from kcli.client.consumer import fetch_request, message_sets, truncation
 from kcli.client.consumer.fetch_request import NO_REPLICA, FetchedPartition, FetchLimits, FetchPosition
+from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, CorruptBatches, FetchedChunk
 from kcli.client.consumer.fetched_counts import FetchedCount, Receive, count_partition
 from kcli.client.consumer.offset_lookup import RETRIABLE, FoundOffset, OffsetLookup, OffsetRequests, partition_failure
 from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
-from kcli.client.consumer.visible_batches import VisibleBatches
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import BY_DURATION, RESETS, TOPIC_IDS
 from kcli.client.pipeline.client_settings import FetchSettings
-from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat, last_header, split_batches
+from kcli.client.pipeline.decoding import FetchedBatch, OldMessageFormat, last_header
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA, Topic
@@ -36,7 +36,6 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import ZERO_UUID
 from kcli_protocol.messages.fetch import FetchResponse
-from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
@@ -120,7 +119,7 @@ class Fetcher:
         self._failures: deque[Failure] = deque()
         self.skipped_offsets = Counter[TopicPartition]()  # by auto.offset.reset, since a position was out of range
         # If this is a list, batches with a wrong CRC are added to it and passed over.
-        self.damaged: list[tuple[FetchedBatch, Corrupt]] | None = None
+        self.damaged: CorruptBatches | None = None
 
     # --- assignment
 
@@ -216,12 +215,23 @@ class Fetcher:
 
         The batches hold the records that the isolation level allows. Raises Failure: a partition cannot be read.
         """
+        chunks, ready = self.poll_chunks(timeout_ms)
+        return [batch for chunk in chunks for batch in chunk.batches()], ready
+
+    def poll_chunks(self, timeout_ms: float) -> tuple[list[FetchedChunk], set[int]]:
+        """The same as `poll`, with the batches in chunks, which is faster if they are small."""
         ready = self._wait_for_data(timeout_ms)
-        blocks: list[FetchedBatch] = []
-        while self._responses and not blocks:
+        settings = self._settings
+        rules = BatchRules(settings.committed, settings.check_crcs, settings.markers, self.damaged)
+        chunks: list[FetchedChunk] = []
+        while self._responses and not chunks:
             for state, data in self._next_response():
-                blocks += self._visible_batches(state, data)
-        return blocks, ready
+                splitter = ChunkSplitter(data, state.position, rules)
+                chunks += splitter.split()
+                state.position = splitter.position
+                if splitter.epoch is not None:
+                    state.position_epoch = splitter.epoch
+        return chunks, ready
 
     def count_records(
         self, timeout_ms: float, enough: int, receive: Receive | None = None
@@ -529,26 +539,3 @@ class Fetcher:
                 self._network.notice(f"{topic}-{partition} cannot be read: {error_message(error)} Trying again")
                 state.reported_error = error
             self._back_off(state)
-
-    def _visible_batches(self, state: _PartitionState, row: FetchedPartition) -> list[FetchedBatch]:
-        """The visible batches of a partition in a response; moves the position behind them."""
-        visible_batches = []
-        visibility = VisibleBatches(row.aborted if self._settings.committed else ())
-        topic, partition, position, check = row.topic, row.partition, state.position, self._settings.check_crcs
-        for head, data in split_batches(row.records):
-            batch = FetchedBatch(topic, partition, head, data, position)
-            is_visible = not head.attributes & (CONTROL | TRANSACTIONAL) or visibility.is_visible(batch)
-            try:
-                if check:
-                    batch.verify()
-            except Corrupt as damage:
-                if self.damaged is None:
-                    raise
-                self.damaged.append((batch, damage))
-                is_visible = False
-            if batch.end > position:
-                position, state.position_epoch = batch.end, head.partition_leader_epoch
-                if is_visible or (self._settings.markers and head.is_control):
-                    visible_batches.append(batch)
-        state.position = position
-        return visible_batches

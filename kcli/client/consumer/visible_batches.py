@@ -7,8 +7,7 @@ Source: KIP-98.
 from collections import deque
 from collections.abc import Iterable
 
-from kcli.client.pipeline.decoding import FetchedBatch
-from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL, Header
 
 
 class VisibleBatches:
@@ -19,9 +18,8 @@ class VisibleBatches:
         self._aborted = deque(sorted(aborted, key=lambda row: row[1]))
         self._aborted_producers: set[int] = set()
 
-    def is_visible(self, block: FetchedBatch) -> bool:
+    def is_visible(self, head: Header) -> bool:
         """Whether the batch may be seen. Must be called for every transactional batch and every marker."""
-        head = block.head
         while self._aborted and self._aborted[0][1] < head.next_offset:
             self._aborted_producers.add(self._aborted.popleft()[0])
         if head.attributes & CONTROL:

@@ -42,10 +42,6 @@ class Corrupt(Failure):
     """A batch that is damaged, or has an unknown format."""
 
 
-class _UnwantedHeader(Exception):
-    """Ends the search for values."""
-
-
 def split_batches(data: memoryview) -> Iterator[tuple[Header, memoryview]]:
     """Yield each complete batch of a response; brokers may cut the last one off. Only the length has been checked."""
     try:
@@ -112,6 +108,10 @@ class FetchedBatch:
         return self._data
 
     @property
+    def has_append_time(self) -> bool:
+        return self.head.has_append_time
+
+    @property
     def is_whole(self) -> bool:
         """Whether `start` and `end` leave out none of its offsets."""
         return self.start <= self.head.base_offset and self.end >= self.head.next_offset
@@ -138,19 +138,10 @@ class FetchedBatch:
 
     def values(self) -> list[bytes | None]:
         """The values from `start` up to `end`."""
-        return self.values_without_header(b"") or []
-
-    def values_without_header(self, name: bytes) -> list[bytes | None] | None:
-        """As `values`, but returns None if a record may have a header of this name."""
         header = self.head
         if header.count != header.last_offset_delta + 1:  # compaction has removed records: their offsets are needed
-            records, text = self.records(), name.decode()
-            has_header = name and any(key == text for record in records for key, _ in record.headers)
-            return None if has_header else [record.value for record in records]
-        try:
-            values = self._read(lambda data, head: _values(data, head, name))
-        except _UnwantedHeader:
-            return None
+            return [record.value for record in self.records()]
+        values = self._read(_values)
         return values[max(self.start - header.base_offset, 0) : max(self.end - header.base_offset, 0)]
 
     def decompressed(self) -> Buffer:
@@ -224,8 +215,8 @@ def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Rec
     return records
 
 
-def _values(data: bytes, head: Header, unwanted_header: bytes) -> list[bytes | None]:
-    """All values of a batch. Raises _UnwantedHeader: the headers of a value contain this name, unless it is empty."""
+def _values(data: bytes, head: Header) -> list[bytes | None]:
+    """All values of a batch."""
     values: list[bytes | None] = []
     position, end = 0, len(data)
     while position < end:
@@ -257,8 +248,6 @@ def _values(data: bytes, head: Header, unwanted_header: bytes) -> list[bytes | N
         position += size
         if data[position] or position + 1 != record_end or record_end > end:
             check_headers(data, position, record_end, end)
-            if unwanted_header and data.find(unwanted_header, position, record_end) >= 0:
-                raise _UnwantedHeader
             position = record_end
             continue
         position = record_end

@@ -39,6 +39,7 @@ from kcli.records.ranges.source import RangeSource
 from kcli.records.serialization import InvalidValue
 from kcli.records.serialization.formats import Format
 from kcli.text import parse_timestamps as timestamps
+from kcli_protocol.records import fast_reader
 
 CLIENT_ID = "console-consumer"
 EXAMPLES = """
@@ -240,6 +241,7 @@ def command(request: ConsumerRequest) -> int:
 
 def _run(task: ReadTask, connection: Connection, newest: int | None) -> int:
     """Read and print; return the exit code. Raises Failure."""
+    fast_reader.postpone_rest_of_aiokafka()
     try:
         with stop_on_signals():
             if newest is not None:

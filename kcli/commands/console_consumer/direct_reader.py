@@ -64,12 +64,12 @@ class DirectReader(TaskReader):
                 for line in read_range.open_transactions():
                     network.notice(line)
                 return
-            batches, _ = fetcher.poll(max(min(idle_since_ms + timeout_ms - now_ms, wait_ms), 0))
-            for batch in batches:
-                if read_range.limit(batch):
-                    printer.print_batch(batch)
+            chunks, _ = fetcher.poll_chunks(max(min(idle_since_ms + timeout_ms - now_ms, wait_ms), 0))
+            for chunk in chunks:
+                if read_range.limit(chunk):
+                    printer.print_chunk(chunk)
             printer.write()
-            if batches:
+            if chunks:
                 idle_since_ms = network.now_ms()
             elif network.now_ms() >= idle_since_ms + timeout_ms:
                 leaderless.raise_if_unread()

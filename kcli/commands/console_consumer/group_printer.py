@@ -6,13 +6,13 @@ another member are not printed any more, except for one that is partly written.
 
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
+from functools import partial
 
 from kcli.client.consumer.group.group_reader import GroupListener, GroupReader
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
 from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedRecords
-from kcli.commands.console_consumer.printer import FLUSH_BYTES, Printer
+from kcli.commands.console_consumer.printer import FLUSH_BYTES, Printer, Source
 from kcli.errors import Failure
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.render.console import Formatter, Record
@@ -77,26 +77,23 @@ class GroupPrinter(Printer, GroupListener):
             if next_offsets := self._queue.mark_written(written):
                 self.member.mark_read(next_offsets)
 
-    def _add(
-        self, batch: FetchedBatch, text: bytes, next_offset: int, count: int, records: Sequence[Record] | None
-    ) -> None:
-        self.count += count
-        self.remaining -= count
-        key = batch.topic, batch.partition
-        self._queue.add(PrintedRecords(key, text, next_offset, count, lambda: self._split(batch, records, next_offset)))
+    def _add(self, source: Source, text: bytes, next_offset: int, records: Sequence[Record]) -> None:
+        self.count += len(records)
+        self.remaining -= len(records)
+        key = source.topic, source.partition
+        split = partial(self._split, source, records, next_offset)
+        self._queue.add(PrintedRecords(key, text, next_offset, len(records), split))
         if self._queue.size >= FLUSH_BYTES:
             self.write()
 
-    def _split(self, batch: FetchedBatch, records: Sequence[Record] | None, next_offset: int) -> list[PrintedRecords]:
-        """The printed text of a batch, record by record."""
-        if records is None:
-            records = [record for record in batch.records() if record.offset < next_offset]
+    def _split(self, source: Source, records: Sequence[Record], next_offset: int) -> list[PrintedRecords]:
+        """The printed text of some records, one by one."""
         printed = list[PrintedRecords]()
         for record in records:
             text = b""
             with suppress(Failure):  # it was skipped
-                text = self._text(batch, record)
-            printed.append(PrintedRecords((batch.topic, batch.partition), text, record.offset + 1, 1))
+                text = self._text(source, [record])
+            printed.append(PrintedRecords((source.topic, source.partition), text, record.offset + 1, 1))
         return [*printed[:-1], printed[-1]._replace(next_offset=next_offset)]
 
     def _uncount(self, count: int) -> None:

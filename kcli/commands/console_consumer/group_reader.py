@@ -54,8 +54,8 @@ class MemberReader(TaskReader):
                 idle_since_ms, current_timeout_ms = self._now_ms(), timeout_ms
             deadline_ms = idle_since_ms + current_timeout_ms
             has_records = member.poll(max(min(deadline_ms - self._now_ms(), self._leaderless.check()), 0))
-            while printer.remaining > 0 and (batch := member.next_batch()):
-                printer.print_batch(batch)
+            while printer.remaining > 0 and (chunk := member.next_chunk()):
+                printer.print_chunk(chunk)
             printer.write()
             self._explain_silence()
             if has_records:

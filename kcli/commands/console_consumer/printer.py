@@ -1,8 +1,9 @@
-"""Printing records in batches."""
+"""Printing the records of chunks and batches."""
 
 import os
 from collections.abc import Sequence
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.stop_signals import write_all
 from kcli.commands.console_consumer.searched_records import SearchedRecords
@@ -15,6 +16,9 @@ from kcli_protocol.records.batch import Record as BatchRecord
 
 STDOUT = 1
 FLUSH_BYTES = 1 << 18
+# Importing the compiled reader takes about as long as decoding so many records without it.
+MIN_RECORDS_FOR_COMPILED_READER = 2_000
+Source = FetchedChunk | FetchedBatch
 
 
 class Printer:
@@ -34,22 +38,31 @@ class Printer:
         self._texts: list[bytes] = []
         self._size = 0
 
+    def print_chunk(self, chunk: FetchedChunk) -> None:
+        """Print the matching records of a chunk, up to the limit."""
+        is_long_run = self.count + min(chunk.stored_count, self.remaining) >= MIN_RECORDS_FOR_COMPILED_READER
+        records = chunk.records() if is_long_run and self.remaining > 0 and self._filter.selects_all else None
+        if records is not None:
+            self._print(chunk, records)
+            return
+        for batch in chunk.batches():
+            self.print_batch(batch)
+
     def print_batch(self, batch: FetchedBatch) -> None:
         """Print the matching records of a batch, up to the limit."""
-        if self.remaining <= 0:
-            return
-        if self._formatter.values_only and self._filter.selects_all and self._print_values(batch):
-            return
-        matching = self.matching_records(batch)
-        records = self._formatter.decoded(matching[: self.remaining], batch.topic, batch.partition)
+        if self.remaining > 0:
+            self._print(batch, self.matching_records(batch))
+
+    def _print(self, source: Source, matching: Sequence[Record]) -> None:
+        records = self._formatter.decoded(matching[: self.remaining], source.topic, source.partition)
         self._count_hidden_matches(records)
-        next_offset = batch.end if len(matching) <= len(records) else records[-1].offset + 1
+        next_offset = source.end if len(matching) <= len(records) else records[-1].offset + 1
         try:
-            text = self._formatter.records(batch.topic, batch.partition, batch.head.has_append_time, records)
+            text = self._text(source, records)
         except Failure:
-            self._print_one_by_one(batch, records, next_offset)
+            self._print_one_by_one(source, records, next_offset)
         else:
-            self._add(batch, text, next_offset, len(records), records)
+            self._add(source, text, next_offset, records)
 
     def print_record(self, topic: str, partition: int, has_append_time: bool, record: Record) -> None:
         """Print one matching record, unless the limit is reached. Raises UnprintableRecord, unless it is skipped."""
@@ -64,20 +77,6 @@ class Printer:
             if not self._skip:
                 raise _unprintable(failure, topic, partition, record) from failure
             print_message(_skipped(failure, topic, partition, record))
-
-    def _print_values(self, batch: FetchedBatch) -> bool:
-        """The fast way, without objects for records. Returns False if a value has to be decoded."""
-        values = batch.values_without_header(self._formatter.schema_header)
-        if values is None:
-            return False
-        printed = values[: self.remaining]
-        text = self._formatter.values(printed)
-        if text is None:
-            return False
-        self._formatter.count_values(printed, batch.topic, batch.partition, lambda: batch.records()[: len(printed)])
-        next_offset = batch.end if len(values) <= self.remaining else batch.records()[self.remaining].offset
-        self._add(batch, text, next_offset, len(printed), None)
-        return True
 
     def matching_records(self, batch: FetchedBatch) -> Sequence[BatchRecord]:
         """The records of a batch that the filter selects; the batch counts as searched."""
@@ -122,14 +121,9 @@ class Printer:
         self._texts.clear()
         os.dup2(os.open(os.devnull, os.O_WRONLY), STDOUT)
 
-    def _add(
-        self, batch: FetchedBatch, text: bytes, next_offset: int, count: int, records: Sequence[Record] | None
-    ) -> None:
-        """Add the text of `count` records.
-
-        If `records` is None, they are all records of the batch before `next_offset`.
-        """
-        self._append(text, count)
+    def _add(self, source: Source, text: bytes, next_offset: int, records: Sequence[Record]) -> None:
+        """Add the text of some records. Reading would continue at `next_offset`."""
+        self._append(text, len(records))
 
     def _append(self, text: bytes, count: int) -> None:
         self.count += count
@@ -139,22 +133,22 @@ class Printer:
         if self._size >= FLUSH_BYTES:
             self.write()
 
-    def _print_one_by_one(self, batch: FetchedBatch, records: Sequence[Record], next_offset: int) -> None:
-        """Print a batch with unprintable records. Raises UnprintableRecord, unless they are skipped."""
+    def _print_one_by_one(self, source: Source, records: Sequence[Record], next_offset: int) -> None:
+        """Print records of which some are unprintable. Raises UnprintableRecord, unless they are skipped."""
         printed, texts, skipped = list[Record](), list[bytes](), list[str]()
         unprintable: Failure | None = None
         for record in records:
             try:
-                texts.append(self._text(batch, record))
+                texts.append(self._text(source, [record]))
             except Failure as failure:
                 if not self._skip:
-                    unprintable = _unprintable(failure, batch.topic, batch.partition, record)
+                    unprintable = _unprintable(failure, source.topic, source.partition, record)
                     next_offset = record.offset
                     break
-                skipped.append(_skipped(failure, batch.topic, batch.partition, record))
+                skipped.append(_skipped(failure, source.topic, source.partition, record))
             printed.append(record)
         if printed:
-            self._add(batch, b"".join(texts), next_offset, len(printed), printed)
+            self._add(source, b"".join(texts), next_offset, printed)
         self.write()
         for line in skipped:
             print_message(line)
@@ -162,8 +156,8 @@ class Printer:
             self.count += 1  # Kafka's tool counts it, too
             raise unprintable
 
-    def _text(self, batch: FetchedBatch, record: Record) -> bytes:
-        return self._formatter.records(batch.topic, batch.partition, batch.head.has_append_time, [record])
+    def _text(self, source: Source, records: Sequence[Record]) -> bytes:
+        return self._formatter.records(source.topic, source.partition, source.has_append_time, records)
 
 
 def _unprintable(failure: Failure, topic: str, partition: int, record: Record) -> UnprintableRecord:

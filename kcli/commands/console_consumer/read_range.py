@@ -8,11 +8,11 @@ default partitioner chooses. The others follow, because other producers choose d
 from collections import Counter
 from collections.abc import Sequence
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.offset_lookup import OffsetLookup
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import RESETS
-from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.network import FOREVER_MS
 from kcli.client.producer.partitioner import partition_for_key
 from kcli.errors import Setup
@@ -196,9 +196,9 @@ class ReadRange:
         )
         return describe_open_transactions(stable, ends)
 
-    def limit(self, batch: FetchedBatch) -> bool:
-        """Cut off the records outside of the range. Returns whether to print the batch."""
-        end = self._ends.get((batch.topic, batch.partition))
+    def limit(self, chunk: FetchedChunk) -> bool:
+        """Cut off the records outside of the range. Returns whether to print the chunk."""
+        end = self._ends.get((chunk.topic, chunk.partition))
         if end is not None:
-            batch.end = min(batch.end, end)
-        return self._last.take(batch)
+            chunk.end = min(chunk.end, end)
+        return self._last.take(chunk)

@@ -79,7 +79,7 @@ class RecordColumns:
         decoded = {}
         for part in self._decodable_parts:
             contents = list(map(attrgetter(part), records))
-            if may_have_schema_header or _may_have_schema_prefix(contents):
+            if may_have_schema_header or framing.may_have_prefix(contents):
                 decoded[part] = self._decode(part, batch, records)
             else:
                 offsets = partial(_offsets_with, part, records)
@@ -116,11 +116,6 @@ class RecordColumns:
 
 def to_arrow(columns: Mapping[str, Sequence[object]]) -> pyarrow.Table:
     return pyarrow.table({name: pyarrow.array(values, ARROW_TYPES[name]) for name, values in columns.items()})
-
-
-def _may_have_schema_prefix(contents: Iterable[bytes | None]) -> bool:
-    """Such a prefix begins with a zero byte, so it sorts first."""
-    return min(filter(None, contents), default=b"").startswith(framing.ID_MAGIC)
 
 
 def _offsets_with(part: str, records: Sequence[FastRecord]) -> list[int]:

@@ -1,8 +1,8 @@
 """A formatter that decodes keys and values before another formatter prints them."""
 
 import sys
-from collections.abc import Callable, Collection, Iterable, Sequence
-from operator import attrgetter, countOf
+from collections.abc import Callable, Collection, Mapping, Sequence
+from operator import attrgetter
 from typing import NamedTuple
 
 from kcli.records.consoles.schema_census import SchemaCensus
@@ -37,42 +37,27 @@ class DecodingFormatter(Formatter):
         self._topics = TopicIdentities()
         self._first_plain_value: bytes | None = None
         self.parts, self.prints_headers = formatter.parts, formatter.prints_headers
-        self.values_only = formatter.values_only and not self._decodes_all
-        self.schema_header = framing.HEADERS[VALUE].encode() if self._parts else b""
 
     def note_metadata(self, metadata: MetadataResponse) -> None:
         """The schemas end with a topic: a registry that was reset together with it gives the same ids to others."""
         if self._topics.follow(metadata):
             self.decoder.forget_schemas()
 
-    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+    def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         return self._formatter.records(topic, partition, append_time, records)
 
-    def values(self, values: Sequence[bytes | None]) -> bytes | None:
-        text = self._formatter.values(values)
-        if self._parts and text and b"\0" in text:  # one search for the whole batch: texts have no such byte
-            has_frames = any(value and framing.frame_of(value, (), VALUE) for value in values)
-            return None if has_frames and self._has_registry() else text
-        return text
-
-    def count_values(
-        self, values: Sequence[bytes | None], topic: str, partition: int, records: Callable[[], Sequence[Record]]
-    ) -> None:
-        if VALUE in self._parts:
-            # `all` is several times as fast as `count`.
-            count = len(values) if all(values) else len(values) - values.count(None)
-            self._count_plain(topic, partition, VALUE, count, records)
-
     def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
-        if self._decodes_all or (self._parts and any(map(self._names_schema, records)) and self._has_registry()):
+        contents = {part: list(map(attrgetter(part), records)) for part in self._parts}
+        if self._decodes_all or (_any_names_schema(records, contents) and self._has_registry()):
             decoded = [self._decoded_record(record, topic) for record in records]
             for part in self._parts:
                 if not self.decoder.has_named_format(part):
                     self._count_decoded(topic, partition, part, decoded)
             return decoded
         for part in self._parts:
-            count = len(records) - countOf(map(attrgetter(part), records), None)
-            self._count_plain(topic, partition, part, count, lambda: records)
+            # `all` is several times as fast as `count`.
+            null_count = 0 if all(contents[part]) else contents[part].count(None)
+            self._count_plain(topic, partition, part, len(records) - null_count, lambda: records)
         return records
 
     def problems(self) -> list[str]:
@@ -106,14 +91,10 @@ class DecodingFormatter(Formatter):
             lambda: (record.offset for record in records() if getattr(record, part) is not None),
         )
 
-    def _names_schema(self, record: Record) -> bool:
-        if not (record.headers or (record.value and not record.value[0]) or (record.key and not record.key[0])):
-            return False
-        return any(framing.schema_id_of(getattr(record, part), record.headers, part) for part in self._parts)
-
     def _has_registry(self) -> bool:
         if not self.decoder.is_active:
-            self._parts, self.schema_header, self._lacks_registry = (), b"", True
+            self._parts = ()
+            self._lacks_registry = True
         return bool(self._parts)
 
     def _decoded_record(self, record: Record, topic: str) -> DecodedRecord:
@@ -132,3 +113,14 @@ class DecodingFormatter(Formatter):
         return (
             (ids.null if text is None else text) + ids.separator + (str(schema_id).encode() if schema_id else ids.null)
         )
+
+
+def _any_names_schema(records: Sequence[Record], contents: Mapping[str, Sequence[bytes | None]]) -> bool:
+    """`contents` has the keys of the records, their values, or both."""
+    has_headers = any(map(attrgetter("headers"), records))
+    return any(
+        framing.schema_id_of(data, record.headers, part)
+        for part, part_contents in contents.items()
+        if has_headers or framing.may_have_prefix(part_contents)
+        for record, data in zip(records, part_contents, strict=True)
+    )

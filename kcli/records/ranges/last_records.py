@@ -5,9 +5,9 @@ batches are counted backwards from the end, in growing windows, until there are 
 are not decoded.
 """
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.decoding import FetchedBatch
 
 GROWTH = 4  # of a window, in offsets, compared to the one after it
 
@@ -45,17 +45,18 @@ class LastRecords:
             return window.start
         return end
 
-    def take(self, batch: FetchedBatch) -> bool:
-        """Count a batch, or remove the old records from the first one to print. Returns whether to print it."""
-        key = batch.topic, batch.partition
+    def take(self, chunk: FetchedChunk) -> bool:
+        """Count a chunk, or remove the old records from the first one to print. Returns whether to print it."""
+        key = chunk.topic, chunk.partition
         window = self._windows.get(key)
         if window is None:
             if to_skip := self._to_skip.pop(key, 0):
-                batch.start = batch.records()[to_skip].offset
+                chunk.start = next(chunk.batches()).records()[to_skip].offset
             return True
-        if batch.head.base_offset < window.end:
-            batch.start, batch.end = max(batch.head.base_offset, window.first), min(batch.end, window.end)
-            window.batches.append((batch.start, batch.count))
+        for batch in chunk.batches():
+            if batch.head.base_offset < window.end:
+                batch.start, batch.end = max(batch.head.base_offset, window.first), min(batch.end, window.end)
+                window.batches.append((batch.start, batch.count))
         return False
 
     def advance(self, fetcher: Fetcher) -> None:

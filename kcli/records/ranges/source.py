@@ -255,9 +255,10 @@ class RangeSource:
         leaderless = LeaderlessPartitions(network, fetcher, lambda: pending)
         deadline_ms = network.now_ms() + self._settings.api_ms
         while pending:
-            batches, _ = fetcher.poll(leaderless.check())
-            for batch in batches:
-                if (key := (batch.topic, batch.partition)) in pending and last_records.take(batch):
+            chunks, _ = fetcher.poll_chunks(leaderless.check())
+            for chunk in chunks:
+                if (key := (chunk.topic, chunk.partition)) in pending and last_records.take(chunk):
+                    batch = next(chunk.batches())
                     starts[key] = min(max(batch.start, batch.head.base_offset), pending.pop(key).end)
                     fetcher.drop([key])
             last_records.advance(fetcher)
@@ -265,7 +266,7 @@ class RangeSource:
                 if fetcher.position(key) >= pending[key].end:  # the range has no records
                     del pending[key]
                     fetcher.drop([key])
-            if batches:
+            if chunks:
                 deadline_ms = network.now_ms() + self._settings.api_ms
             elif network.now_ms() >= deadline_ms:
                 leaderless.raise_if_unread()

@@ -7,7 +7,7 @@ deserializers are those of org.apache.kafka.common.serialization, and print the 
 import base64
 import re
 import struct
-from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Mapping, Sequence
 from typing import NamedTuple, Protocol
 from uuid import UUID
 
@@ -44,7 +44,7 @@ class Record(Protocol):
     @property
     def offset(self) -> int: ...
     @property
-    def timestamp(self) -> int: ...
+    def timestamp(self) -> int | None: ...  # None or negative: it has none
     @property
     def key(self) -> bytes | None: ...
     @property
@@ -66,7 +66,7 @@ class DecodedRecord(NamedTuple):
     """A record whose key and value are the texts to print. `original` is the record with its own bytes."""
 
     offset: int
-    timestamp: int
+    timestamp: int | None
     key: bytes | None
     value: bytes | None
     headers: Sequence[tuple[str, bytes | None]]
@@ -104,8 +104,6 @@ class Formatter:
     append_time  whether the broker has set their timestamps
     """
 
-    values_only = False  # whether only values are printed, so that `values` can be used, which is faster
-    schema_header = b""  # values with a header of this name need `records`; empty: none do
     parts: Collection[str] = ()  # which of "key" and "value" are printed in their decoded form
     prints_headers = False
 
@@ -113,17 +111,8 @@ class Formatter:
         """The records as `records` needs them. Call it once for each: it counts what cannot be decoded."""
         return records
 
-    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+    def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         raise NotImplementedError
-
-    def values(self, values: Sequence[bytes | None]) -> bytes | None:
-        """The text of these values, or None if one of them needs `records`."""
-        raise NotImplementedError
-
-    def count_values(
-        self, values: Sequence[bytes | None], topic: str, partition: int, records: Callable[[], Sequence[Record]]
-    ) -> None:
-        """Count the values that `values` has printed. `records` makes their records, which takes time."""
 
     def problems(self) -> list[str]:
         """Lines for the end of the run, about records that could not be decoded."""
@@ -163,73 +152,60 @@ class Text(Formatter):
         for field in ("key", "value", "headers"):
             name = properties.get(f"{field}.deserializer")
             self._decoders[field] = _decoder(name, complain) if name else None
-        self.values_only = self._shown == ["value"] and self._decoders["value"] in (None, _string)
 
-    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
-        if not self._shown:
+    def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
+        if not (self._shown and records):
             return b""
-        kind = "LogAppendTime" if append_time else "CreateTime"
-        place = f"Partition:{partition}".encode()
-        lines = []
-        for record in records:
-            fields: list[bytes] = []
-            for name in self._shown:
-                if name == "value":
-                    fields.append(self._field(name, record.value))
-                elif name == "key":
-                    fields.append(self._field(name, record.key))
-                elif name == "headers":
-                    fields.append(self._headers(record.headers))
-                elif name == "offset":
-                    fields.append(b"Offset:%d" % record.offset)
-                elif name == "partition":
-                    fields.append(place)
-                elif name == "timestamp":
-                    when = record.timestamp
-                    fields.append(
-                        b"NO_TIMESTAMP" if when < 0 else f"{kind}:{format_utc(when) if self._dates else when}".encode()
-                    )
-                elif name == "delivery":  # only records of share groups have it
-                    fields.append(f"Delivery:{getattr(original(record), 'delivery_count', 'NOT_PRESENT')}".encode())
-                else:  # records of Kafka's tool have no epoch either
-                    fields.append(b"Epoch:NOT_PRESENT")
-            lines.append(self._separator.join(fields))
+        columns = [self._column(name, partition, append_time, records) for name in self._shown]
+        lines = columns[0] if len(columns) == 1 else list(map(self._separator.join, zip(*columns, strict=True)))
         lines.append(b"")
         return self._end.join(lines)
 
-    def values(self, values: Sequence[bytes | None]) -> bytes:
-        end = self._end
-        try:
-            lines = end.join(values) + end if values else b""  # type: ignore[arg-type]  # raises TypeError if a value is None
-        except TypeError:
-            null = self._null
-            lines = end.join([null if value is None else value for value in values]) + end
-        if self._decoders["value"] is None or lines.isascii():
-            return lines
-        return b"".join([self._field("value", value) + end for value in values])
+    def _column(self, name: str, partition: int, append_time: bool, records: Sequence[Record]) -> list[bytes]:
+        """One field of all records."""
+        match name:
+            case "key":
+                return self._contents(name, [record.key for record in records])
+            case "value":
+                return self._contents(name, [record.value for record in records])
+            case "headers":
+                return [self._headers(record.headers) for record in records]
+            case "offset":
+                return [b"Offset:%d" % record.offset for record in records]
+            case "partition":
+                return [b"Partition:%d" % partition] * len(records)
+            case "timestamp":
+                label = b"LogAppendTime" if append_time else b"CreateTime"
+                return [self._timestamp(label, record.timestamp) for record in records]
+            case "delivery":  # only records of share groups have it
+                counts = [getattr(original(record), "delivery_count", "NOT_PRESENT") for record in records]
+                return [f"Delivery:{count}".encode() for count in counts]
+        return [b"Epoch:NOT_PRESENT"] * len(records)  # records of Kafka's tool have no epoch either
+
+    def _contents(self, name: str, contents: list[bytes | None]) -> list[bytes]:
+        """Keys or values as they are printed."""
+        null, decode = self._null, self._decoders[name]
+        if decode is None:
+            return [null if content is None else content for content in contents]
+        return [null if content is None else decode(content) for content in contents]
+
+    def _timestamp(self, label: bytes, timestamp: int | None) -> bytes:
+        if timestamp is None or timestamp < 0:
+            return b"NO_TIMESTAMP"
+        return b"%b:%b" % (label, format_utc(timestamp).encode()) if self._dates else b"%b:%d" % (label, timestamp)
 
     def _headers(self, headers: Sequence[tuple[str, bytes | None]]) -> bytes:
         if not headers:
             return b"NO_HEADERS"
-        shown = [_string(utf8.raw(name)) + b":" + self._field("headers", content) for name, content in headers]
-        return self._header_separator.join(shown)
-
-    def _field(self, name: str, content: bytes | None) -> bytes:
-        if content is None:
-            return self._null
-        decode = self._decoders[name]
-        return decode(content) if decode else content
+        contents = self._contents("headers", [content for _, content in headers])
+        names = [_string(utf8.raw(name)) for name, _ in headers]
+        return self._header_separator.join(map(b":".join, zip(names, contents, strict=True)))
 
 
 class Nothing(Formatter):
     """Kafka's NoOpMessageFormatter: prints nothing, so that records are only counted."""
 
-    values_only = True
-
-    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
-        return b""
-
-    def values(self, values: Sequence[bytes | None]) -> bytes:
+    def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         return b""
 
 
@@ -242,7 +218,7 @@ class Json(Formatter):
     parts = ("key", "value")
     prints_headers = True
 
-    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+    def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         import orjson  # slow to import, and only needed here
 
         kind = "LogAppendTime" if append_time else "CreateTime"
@@ -250,9 +226,12 @@ class Json(Formatter):
         for printed in records:
             record = original(printed)
             fields: dict[str, object] = {"topic": topic, "partition": partition, "offset": record.offset}
-            if record.timestamp >= 0:
-                fields |= {"timestamp": record.timestamp, "timestamp_type": kind}
-            fields |= _text_or_base64("key", record.key) | _text_or_base64("value", record.value)
+            timestamp = record.timestamp
+            if timestamp is not None and timestamp >= 0:
+                fields["timestamp"] = timestamp
+                fields["timestamp_type"] = kind
+            _put_text_or_base64(fields, "key", record.key)
+            _put_text_or_base64(fields, "value", record.value)
             if isinstance(printed, DecodedRecord):
                 for name, part in (("key", printed.decoded_key), ("value", printed.decoded_value)):
                     if part is not None:
@@ -261,10 +240,7 @@ class Json(Formatter):
             if delivery := getattr(record, "delivery_count", None):
                 fields["delivery_count"] = delivery
             if record.headers:
-                fields["headers"] = [
-                    _text_or_base64("key", utf8.raw(name)) | _text_or_base64("value", value)
-                    for name, value in record.headers
-                ]
+                fields["headers"] = [_header_fields(name, value) for name, value in record.headers]
             lines.append(orjson.dumps(fields))
         lines.append(b"")
         return b"\n".join(lines)
@@ -281,7 +257,7 @@ class Coordinator(Formatter):
         self._numbers = numbers
         self._read = read
 
-    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+    def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         import orjson
 
         lines = []
@@ -295,13 +271,21 @@ class Coordinator(Formatter):
         return b"\n".join(lines)
 
 
-def _text_or_base64(name: str, content: bytes | None) -> dict[str, object]:
+def _header_fields(name: str, value: bytes | None) -> dict[str, object]:
+    fields: dict[str, object] = {}
+    _put_text_or_base64(fields, "key", utf8.raw(name))
+    _put_text_or_base64(fields, "value", value)
+    return fields
+
+
+def _put_text_or_base64(fields: dict[str, object], name: str, content: bytes | None) -> None:
     if content is None:
-        return {name: None}
+        fields[name] = None
+        return
     try:
-        return {name: content.decode()}
+        fields[name] = content.decode()
     except UnicodeDecodeError:
-        return {f"{name}_base64": base64.b64encode(content).decode()}
+        fields[f"{name}_base64"] = base64.b64encode(content).decode()
 
 
 def formatter(

@@ -9,11 +9,12 @@ its `\n`.
 
 import re
 import struct
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 
 from kcli.errors import Setup
 from kcli.records.render.console import Formatter, Record, original
 from kcli.text import utf8
+from kcli_protocol.records.fast_reader import timestamp_of
 
 PLACEHOLDERS = {
     "t": "the topic",
@@ -51,7 +52,7 @@ class Template(Formatter):
         self.parts = {_DECODED[match[1]] for match in _PARTS.finditer(text) if match[1] in _DECODED}
         self.prints_headers = any(match[1] == "h" for match in _PARTS.finditer(text))
 
-    def records(self, topic: str, partition: int, append_time: bool, records: Iterable[Record]) -> bytes:
+    def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         return b"".join(
             [
                 part if isinstance(part, bytes) else part(topic, partition, record)
@@ -99,7 +100,7 @@ _PARTS_BY_PLACEHOLDER: dict[str, bytes | Part] = {
     "s": lambda topic, partition, record: record.value or b"",
     "v": lambda topic, partition, record: record.value or b"",
     "h": lambda topic, partition, record: _headers(record.headers),
-    "T": lambda topic, partition, record: b"%d" % record.timestamp,
+    "T": lambda topic, partition, record: b"%d" % timestamp_of(record),
     "K": lambda topic, partition, record: b"%d" % _size(original(record).key),
     "S": lambda topic, partition, record: b"%d" % _size(original(record).value),
     "R": lambda topic, partition, record: struct.pack(">i", _size(original(record).value)),

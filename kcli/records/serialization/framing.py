@@ -7,7 +7,7 @@ Only Protobuf has message indexes: the position of the message in its file, then
 Source: "Wire format" in the manual of Confluent's Schema Registry.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from kcli.records.serialization import KEY, VALUE, Headers, Undecodable
@@ -52,6 +52,11 @@ def prefix_frame(data: bytes) -> Frame | None:
         return None
     schema_id = int.from_bytes(data[1:ID_PREFIX_BYTES], signed=True)
     return Frame(schema_id, data[ID_PREFIX_BYTES:]) if schema_id > 0 else None  # small longs begin with five zeros
+
+
+def may_have_prefix(contents: Iterable[bytes | None]) -> bool:
+    """Whether any of these keys or values may begin with the id of a schema. That prefix would sort first."""
+    return min(filter(None, contents), default=b"").startswith(ID_MAGIC)
 
 
 def schema_id_of(data: bytes | None, headers: Headers, part: str = VALUE) -> int | str | None:

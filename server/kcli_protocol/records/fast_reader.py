@@ -9,18 +9,21 @@ as `body` does when it is loaded. Otherwise `body` decodes all records, and stan
 
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import cache
-from importlib.util import find_spec, module_from_spec
 from itertools import chain, islice
 from struct import Struct
 from typing import Any, Protocol, TypeVar
 
 from kcli_protocol.buffers import Buffer
+from kcli_protocol.errors import Rejected
+from kcli_protocol.lazy_packages import postpone_init
 from kcli_protocol.records import body, build, compression
 from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, Record, header
 
 T = TypeVar("T")
 LIST_SIZE, LIST_BYTES = 1024, 64 * 1024  # with more, malloc returns the memory to the system, and requests it again
+MAX_GROUP_BYTES = 16 << 20  # of the batches that `records_of_batches` decompresses together
 _pack = Struct(">qiibIhiqqqhii").pack
 
 
@@ -63,6 +66,30 @@ def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastR
     )
 
 
+def records_of_batches(batches: Sequence[Buffer]) -> list[FastRecord] | None:
+    """The records of batches that have the same codec, each as it is in a log.
+
+    Returns None if they are too large together, or cannot be decoded: `body` has to read them one by one then.
+    """
+    reader, errors = _library()
+    try:
+        uncompressed = _decompressed(batches) if header(batches[0]).codec else batches
+        return list(chain.from_iterable(map(reader, uncompressed)))
+    except Rejected:
+        return None
+    except errors:
+        return None
+
+
+def _decompressed(batches: Sequence[Buffer]) -> Iterator[bytes]:
+    remaining_bytes = MAX_GROUP_BYTES
+    for data in batches:
+        head = header(data)
+        records_data = compression.decompress(head.codec, data[HEADER_SIZE:], remaining_bytes)
+        remaining_bytes -= len(records_data)
+        yield uncompressed_batch(records_data, head)
+
+
 def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
     """The summary of the records of an uncompressed batch with its header. Raises Rejected.
 
@@ -74,6 +101,15 @@ def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
         return summary(batch(data))
     except errors:
         return summary(_read_with_body(data))
+
+
+def summarize_all(batches: Sequence[Buffer], summary: Callable[[Iterable[FastRecord]], T]) -> T:
+    """The same for the records of several batches."""
+    batch, errors = _library()
+    try:
+        return summary(chain.from_iterable(map(batch, batches)))
+    except errors:
+        return summary(chain.from_iterable(map(_read_with_body, batches)))
 
 
 def _records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None:
@@ -111,15 +147,20 @@ def _read(data: Buffer, head: Header, list_size: int) -> Iterator[Sequence[FastR
 
 
 def import_reader_only() -> None:
-    """Import the reader without the rest of aiokafka, which halves the time, in a process that needs nothing else."""
-    packages = "aiokafka", "aiokafka.record", "aiokafka.record._crecords"
-    try:
-        for name in packages:
-            sys.modules[name] = module_from_spec(find_spec(name))  # type: ignore[arg-type]
+    """Import the reader now, without the rest of aiokafka."""
+    postpone_rest_of_aiokafka()
+    with suppress(ImportError):  # another release, whose modules have other names: `_library` reports it
         _import_reader()
-    except (ImportError, AttributeError):  # another release, whose modules have other names or dependencies
-        for name in packages:
-            sys.modules.pop(name, None)
+
+
+def postpone_rest_of_aiokafka() -> None:
+    """Let the reader be imported without the rest of aiokafka, which takes ten times as long.
+
+    It is for kcli's own processes: a user's process must find its aiokafka as it would without kcli.
+    """
+    with suppress(ImportError):  # `_library` reports a release with other packages
+        for package in ("aiokafka", "aiokafka.record", "aiokafka.record._crecords"):
+            postpone_init(package)
 
 
 @cache

@@ -9,6 +9,7 @@ import os
 from base64 import urlsafe_b64encode
 from collections.abc import Callable, Collection, Mapping, Sequence
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.group import coordinator_errors
 from kcli.client.consumer.group.classic_member import ClassicMember
@@ -30,7 +31,6 @@ from kcli.client.consumer.group.read_positions import ReadPositions
 from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSelection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import topic_suggestions
-from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.network import Network
 from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
@@ -125,19 +125,19 @@ class GroupReader:
     # --- reading
 
     def poll(self, timeout_ms: float) -> bool:
-        """Wait for records; returns whether there are any for `next_batch` or `next_records`. Raises Failure."""
+        """Wait for records; returns whether there are any for `next_chunk` or `next_records`. Raises Failure."""
         self._last_progress_ms = self._network.now_ms()
         if self._has_left:
             self._rejoin(timeout_ms)
             return False
         self.discover()
-        blocks, _ = self._fetcher.poll(max(min(timeout_ms, self.wait_ms), 0))
-        self._positions.add(blocks)
-        return bool(blocks)
+        chunks, _ = self._fetcher.poll_chunks(max(min(timeout_ms, self.wait_ms), 0))
+        self._positions.add(chunks)
+        return bool(chunks)
 
-    def next_batch(self) -> FetchedBatch | None:
-        """The next fetched batch."""
-        return self._positions.next_batch()
+    def next_chunk(self) -> FetchedChunk | None:
+        """The next fetched chunk."""
+        return self._positions.next_chunk()
 
     def next_records(self) -> list[tuple[TopicPartition, Record]]:
         """The next fetched records, at most `max.poll.records`."""

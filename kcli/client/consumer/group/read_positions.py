@@ -7,6 +7,7 @@ record that has not been processed; without one, up to the fetcher's position, w
 from collections import deque
 from collections.abc import Iterable, Mapping
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli_protocol.records.batch import Record
@@ -16,28 +17,31 @@ NO_END = 1 << 63
 
 class ReadPositions:
     def __init__(self) -> None:
-        self._batches: deque[FetchedBatch] = deque()  # fetched, not returned yet
+        self._chunks: deque[FetchedChunk] = deque()  # fetched, not returned yet
+        self._batches: deque[FetchedBatch] = deque()  # of a chunk that was returned in part
         self._records: deque[tuple[TopicPartition, Record]] = deque()  # of a batch that was returned in part
         # The offset of the first record that has not been processed, for each partition that has one.
         self._firsts: dict[TopicPartition, int] = {}
         # The offset after the last returned record, for the same partitions.
         self._ends: dict[TopicPartition, int] = {}
 
-    def add(self, blocks: Iterable[FetchedBatch]) -> None:
-        """Add batches from the fetcher, in order."""
-        for block in blocks:
-            key = block.topic, block.partition
-            self._firsts.setdefault(key, block.start)
-            self._ends[key] = block.end
-            self._batches.append(block)
+    def add(self, chunks: Iterable[FetchedChunk]) -> None:
+        """Add chunks from the fetcher, in order."""
+        for chunk in chunks:
+            key = chunk.topic, chunk.partition
+            self._firsts.setdefault(key, chunk.start)
+            self._ends[key] = chunk.end
+            self._chunks.append(chunk)
 
-    def next_batch(self) -> FetchedBatch | None:
-        """The next batch for the application."""
-        return self._batches.popleft() if self._batches else None
+    def next_chunk(self) -> FetchedChunk | None:
+        """The next chunk for the application."""
+        return self._chunks.popleft() if self._chunks else None
 
     def next_records(self, most: int) -> list[tuple[TopicPartition, Record]]:
         """The next records for the application: at most as many as one poll of Kafka's consumer returns."""
-        while self._batches and len(self._records) < most:
+        while (self._batches or self._chunks) and len(self._records) < most:
+            if not self._batches:
+                self._batches.extend(self._chunks.popleft().batches())
             block = self._batches.popleft()
             key = block.topic, block.partition
             records = block.records()
@@ -73,7 +77,9 @@ class ReadPositions:
             self._ends.pop(key, None)
 
     def _discard(self, keys: set[TopicPartition]) -> None:
-        if any((block.topic, block.partition) in keys for block in self._batches):
+        if any((chunk.topic, chunk.partition) in keys for chunk in self._chunks):
+            self._chunks = deque(chunk for chunk in self._chunks if (chunk.topic, chunk.partition) not in keys)
+        if self._batches:
             self._batches = deque(block for block in self._batches if (block.topic, block.partition) not in keys)
         if self._records:
             self._records = deque(row for row in self._records if row[0] not in keys)

@@ -20,9 +20,9 @@ def printed(consumer: Reader, last: int) -> list[bytes | None]:
     found: list[bytes | None] = []
     while read_range.pending or not read_range.is_complete(consumer.fetcher):
         read_range.look_up(consumer.fetcher, consumer.network.now_ms())
-        for batch in consumer.fetcher.poll(10)[0]:
-            if read_range.limit(batch):
-                found += batch.values()
+        for chunk in consumer.fetcher.poll_chunks(10)[0]:
+            if read_range.limit(chunk):
+                found += [record.value for record in chunk.records()]
     return found
 
 

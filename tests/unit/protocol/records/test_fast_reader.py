@@ -69,10 +69,11 @@ def test_a_summary_has_each_record_once() -> None:
         assert keys == [record.key for record in records]
 
 
-def test_the_reader_can_be_imported_without_the_rest_of_aiokafka() -> None:
+def test_the_reader_can_be_imported_before_the_rest_of_aiokafka() -> None:
     program = (
         "import sys; from kcli_protocol.records import fast_reader as reader; "
-        "reader.import_reader_only(); print(*sys.modules)"
+        "reader.import_reader_only(); print(*sys.modules); "
+        "from aiokafka import AIOKafkaConsumer; from aiokafka.record import MemoryRecords"
     )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     loaded = set(done.stdout.split())

@@ -61,19 +61,11 @@ def test_a_timestamp_set_by_the_broker_is_marked() -> None:
     assert shown({"print.timestamp": "true"}, PLAIN, append_time=True) == "LogAppendTime:456\tvalue\n"
 
 
-def test_the_fast_path_for_values_has_the_same_output() -> None:
-    values = [b"a", None, b"", b"\xff\n"]
-    for properties in ({}, {"line.separator": ";", "null.literal": "nil"}):
-        text = Text(properties)
-        assert text.values_only
-        records = [BARE._replace(value=value) for value in values]
-        assert text.values(values) == text.records("t", 0, False, records)
-        assert text.values([]) == b""
-
-
-@pytest.mark.parametrize("properties", [{"print.key": "true"}, {"value.deserializer": "LongDeserializer"}])
-def test_output_with_more_than_values_uses_the_normal_path(properties: dict[str, str]) -> None:
-    assert not Text(properties).values_only
+def test_values_are_printed_as_they_are() -> None:
+    records = [BARE._replace(value=value) for value in (b"a", None, b"", b"\xff\n")]
+    assert Text({}).records("t", 0, False, records) == b"a\nnull\n\n\xff\n\n"
+    assert Text({"line.separator": ";", "null.literal": "nil"}).records("t", 0, False, records) == b"a;nil;;\xff\n;"
+    assert Text({}).records("t", 0, False, []) == b""
 
 
 @pytest.mark.parametrize(
@@ -181,7 +173,7 @@ def test_formatters_by_name(name: str) -> None:
 def test_a_formatter_may_print_nothing() -> None:
     nothing = formatter("NoOpMessageFormatter", {}, print, coordinator_records.read_coordinator_record)
     assert isinstance(nothing, Nothing)
-    assert nothing.values([b"a"]) == nothing.records("t", 0, False, [PLAIN]) == b""
+    assert nothing.records("t", 0, False, [PLAIN]) == b""
 
 
 def test_an_unknown_formatter_is_refused() -> None:
@@ -236,8 +228,6 @@ def test_bytes_that_are_not_utf_8(name: str, expected: str | None) -> None:
     text = Text({"value.deserializer": name})
     records = text.records("t", 0, False, [BARE._replace(value=raw)])
     assert records == (raw if expected is None else expected.encode()) + b"\n"
-    if text.values_only:
-        assert text.values([raw, b"a", None]) == records + b"a\nnull\n"
 
 
 def test_a_header_whose_name_is_not_utf_8() -> None:

@@ -1,0 +1,156 @@
+"""Splits the data of a fetched partition into chunks of batches.
+
+A producer with keys and many partitions writes batches of one or two records. A reader that takes them a chunk at a
+time creates no objects for the batches, and does its own work once for hundreds of records.
+"""
+
+import struct
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from kcli.client.consumer.fetch_request import FetchedPartition
+from kcli.client.consumer.visible_batches import VisibleBatches
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
+from kcli_protocol.records import fast_reader
+from kcli_protocol.records.batch import (
+    APPEND_TIME,
+    CONTROL,
+    CRC_FROM,
+    HEADER_SIZE,
+    LENGTH_END,
+    MAGIC,
+    TRANSACTIONAL,
+    bound_crc32c,
+    header,
+)
+from kcli_protocol.records.fast_reader import FastRecord
+
+# A chunk ends with the batch that reaches this size, so that the next one can reuse the memory of its records.
+CHUNK_BYTES: Final = fast_reader.LIST_BYTES
+_IN_TRANSACTION: Final = CONTROL | TRANSACTIONAL
+# Base offset, length, leader epoch, magic, CRC, attributes, last offset delta, and the number of records.
+_read_fields: Final = struct.Struct(">qiibIhi30xi").unpack_from
+
+CorruptBatches = list[tuple[FetchedBatch, Corrupt]]
+
+
+class BatchRules(NamedTuple):
+    """Which batches a consumer gets.
+
+    committed  whether aborted transactions are left out
+    markers    whether it gets transaction markers
+    corrupt    if this is a list, batches with a wrong CRC are added to it and skipped
+    """
+
+    committed: bool
+    check_crcs: bool
+    markers: bool = False
+    corrupt: CorruptBatches | None = None
+
+
+class FetchedChunk:
+    """Batches of a partition that have the same attributes, from offset `start` up to `end` (exclusive).
+
+    A reader may move both offsets inwards.
+    """
+
+    def __init__(self, topic: str, partition: int, start: int, attributes: int) -> None:
+        self.topic = topic
+        self.partition = partition
+        self.start = start
+        self.end = start
+        self.attributes = attributes
+        self.batch_data: list[memoryview] = []  # each batch as it is in the log
+        self.stored_count = 0  # of all records in these batches, including those outside of `start` and `end`
+
+    @property
+    def has_append_time(self) -> bool:
+        return bool(self.attributes & APPEND_TIME)
+
+    def batches(self) -> Iterator[FetchedBatch]:
+        """The batches, cut to `start` and `end`."""
+        start = self.start
+        for data in self.batch_data:
+            batch = FetchedBatch(self.topic, self.partition, header(data), data, start)
+            start = max(start, batch.end)
+            batch.end = min(batch.end, self.end)
+            yield batch
+
+    def records(self) -> Sequence[FastRecord] | None:
+        """The records from `start` up to `end`, from the compiled reader.
+
+        Returns None if they have to be read batch by batch: they are too large together, or one cannot be decoded.
+        """
+        records = fast_reader.records_of_batches(self.batch_data)
+        start, end = self.start, self.end
+        if records and (records[0].offset < start or records[-1].offset >= end):
+            return [record for record in records if start <= record.offset < end]
+        return records
+
+
+class ChunkSplitter:
+    """Checks the batches of one partition in a response, and collects those that the consumer may see.
+
+    position  the offset after the batches that have been passed; at first, where reading begins
+    epoch     the leader epoch of the last batch that has been passed, or None
+    """
+
+    def __init__(self, row: FetchedPartition, position: int, rules: BatchRules) -> None:
+        self._row = row
+        self._rules = rules
+        self._visibility = VisibleBatches(row.aborted if rules.committed else ())
+        self.position = position
+        self.epoch: int | None = None
+
+    def split(self) -> list[FetchedChunk]:
+        """Return the chunks, and advance the position. Raises Corrupt.
+
+        The lengths of the batches have been checked by `decoding.last_header`.
+        """
+        row, checks_crcs, crc32c = self._row, self._rules.check_crcs, bound_crc32c()
+        response_data = row.records
+        data_end = len(response_data)
+        chunks: list[FetchedChunk] = []
+        chunk: FetchedChunk | None = None
+        batch_end = chunk_limit = 0
+        while batch_end + HEADER_SIZE <= data_end:
+            batch_start = batch_end
+            base_offset, length, epoch, magic, crc, attributes, last_delta, count = _read_fields(
+                response_data, batch_start
+            )
+            batch_end = batch_start + LENGTH_END + length
+            if batch_end > data_end:
+                break
+            data = response_data[batch_start:batch_end]
+            is_visible = not attributes & _IN_TRANSACTION or self._is_visible(data)
+            if checks_crcs and (magic != MAGIC or crc32c(data[CRC_FROM:], 0) != crc):
+                self._report_corrupt(data)
+                is_visible = False
+            next_offset = base_offset + last_delta + 1
+            if next_offset <= self.position:
+                continue
+            if is_visible:
+                if chunk is None or batch_start >= chunk_limit or attributes != chunk.attributes:
+                    chunk = FetchedChunk(row.topic, row.partition, self.position, attributes)
+                    chunks.append(chunk)
+                    chunk_limit = batch_start + CHUNK_BYTES
+                chunk.batch_data.append(data)
+                chunk.stored_count += count
+                chunk.end = next_offset
+            self.position = next_offset
+            self.epoch = epoch
+        return chunks
+
+    def _is_visible(self, data: memoryview) -> bool:
+        """Whether the consumer may see a transactional batch or a marker."""
+        head = header(data)
+        return self._visibility.is_visible(head) or (self._rules.markers and head.is_control)
+
+    def _report_corrupt(self, data: memoryview) -> None:
+        batch = FetchedBatch(self._row.topic, self._row.partition, header(data), data, self.position)
+        try:
+            batch.verify()
+        except Corrupt as error:
+            if self._rules.corrupt is None:
+                raise
+            self._rules.corrupt.append((batch, error))

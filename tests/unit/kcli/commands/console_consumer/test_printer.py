@@ -1,0 +1,173 @@
+"""Printing whole chunks has the same result as printing their batches one by one."""
+
+from random import Random
+from types import SimpleNamespace
+
+import pytest
+
+from kcli.client.consumer.fetch_request import FetchedPartition
+from kcli.client.consumer.fetched_chunks import CHUNK_BYTES, BatchRules, ChunkSplitter
+from kcli.client.pipeline.decoding import Corrupt
+from kcli.commands.console_consumer.group_printer import GroupPrinter
+from kcli.commands.console_consumer.printer import MIN_RECORDS_FOR_COMPILED_READER, Printer
+from kcli.records.consoles.runs import UnprintableRecord
+from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.render.console import Json, Text
+from kcli.records.render.record_template import Template
+from kcli_protocol.records import body, build, fast_reader
+from kcli_protocol.records.batch import HEADER_SIZE, NONE, ZSTD, Record, header
+from kcli_protocol.records.control import EndTxn, batch_of
+
+ALL = 1 << 40
+EVERY_FIELD = {f"print.{name}": "true" for name in ("timestamp", "partition", "offset", "headers", "key")}
+FORMATTERS = [Text({}), Text(EVERY_FIELD), Json(), Template(r"%o %T %k %h %s\n")]
+
+
+def chunks_of(batches, start=0, aborted=(), corrupt=None):
+    row = FetchedPartition("t", 0, 0, -1, -1, 0, tuple(aborted), memoryview(b"".join(batches)))
+    return ChunkSplitter(row, start, BatchRules(committed=True, check_crcs=True, corrupt=corrupt)).split()
+
+
+def single_batches(values):
+    return [build.build([Record(0, 5, None, value)], base_offset=offset) for offset, value in enumerate(values)]
+
+
+def busy(printer):
+    """The printer of a run that has printed enough records to use the compiled reader."""
+    printer.count = MIN_RECORDS_FOR_COMPILED_READER
+    return printer
+
+
+def random_log(rng):
+    """Batches of all kinds, the aborted transactions, and the committed records with their timestamp type."""
+    batches, aborted, committed = [], [], []
+    offset, codec, timestamp_type = 0, NONE, 0
+    for _ in range(80):
+        if rng.random() < 0.1:
+            codec, timestamp_type = rng.choice([NONE, NONE, ZSTD]), rng.choice([0, 0, 1])
+        records = [
+            Record(
+                0,
+                rng.choice([-1, 7, 1 << 40]),
+                rng.choice([None, b"", b"key"]),
+                rng.choice([None, b"", b"\xff", b"v" * rng.randrange(5_000)]),
+                rng.choice([(), (("name", b"value"), ("null", None))] * 100 + [(("\udcff", b""),)]),
+            )
+            for _ in range(rng.randint(1, 3))
+        ]
+        commits = rng.choice([None, None, None, True, False])
+        producer = {} if commits is None else {"producer_id": 1, "producer_epoch": 0, "transactional": True}
+        batch = build.build(records, base_offset=offset, codec=codec, timestamp_type=timestamp_type, **producer)
+        batches.append(batch)
+        if commits is False:
+            aborted.append((1, offset))
+        else:
+            committed += [(record, bool(timestamp_type)) for record in body.of_batch(batch)]
+        offset += len(records)
+        if commits is not None:
+            marker = batch_of([EndTxn(commits, 0)], timestamp_ms=0, producer_id=1, producer_epoch=0)
+            batches.append(offset.to_bytes(8) + marker[8:])
+            offset += 1
+    return batches, aborted, committed
+
+
+@pytest.mark.parametrize("seed", range(24))
+def test_chunks_are_printed_as_their_committed_records(seed, capfdbinary):
+    rng = Random(seed)
+    batches, aborted, committed = random_log(rng)
+    start, end, limit = rng.randrange(10), rng.randrange(100, 250), rng.choice([ALL, rng.randrange(1, 100)])
+    formatter = FORMATTERS[seed % len(FORMATTERS)]
+    printer = busy(Printer(formatter, RecordFilter(), limit, skip=False))
+    for chunk in chunks_of(batches, start, aborted):
+        chunk.end = min(chunk.end, end)
+        printer.print_chunk(chunk)
+    printer.finish()
+    expected = [(record, append_time) for record, append_time in committed if start <= record.offset < end][:limit]
+    texts = [formatter.records("t", 0, append_time, [record]) for record, append_time in expected]
+    assert capfdbinary.readouterr().out == b"".join(texts)
+    assert printer.remaining == limit - len(expected)
+
+
+def test_small_batches_form_chunks_of_a_limited_size():
+    batches = single_batches([b"v" * 950] * 200)
+    per_chunk = -(-CHUNK_BYTES // len(batches[0]))
+    assert [chunk.stored_count for chunk in chunks_of(batches)] == [per_chunk] * 3 + [200 - 3 * per_chunk]
+
+
+def test_a_wrong_crc_is_found_in_the_middle_of_a_chunk():
+    batches = single_batches([b"a", b"b", b"c"])
+    batches[1] = batches[1][:-2] + b"x\0"
+    with pytest.raises(Corrupt, match="offset 1 of t-0 is corrupt"):
+        chunks_of(batches)
+    corrupt = []
+    (chunk,) = chunks_of(batches, corrupt=corrupt)
+    assert [record.value for record in chunk.records()] == [b"a", b"c"]
+    assert [batch.head.base_offset for batch, _ in corrupt] == [1]
+
+
+def test_the_batches_before_an_unreadable_record_are_printed(capfdbinary):
+    batches = single_batches([b"a", b"b", b"c"])
+    batches[1] = build.assemble(header(batches[1]), batches[1][HEADER_SIZE:-1])
+    printer = busy(Printer(Text({}), RecordFilter(), ALL, skip=False))
+    with pytest.raises(Corrupt, match="offset 1 of t-0 has a record that cannot be read"):
+        printer.print_chunk(*chunks_of(batches))
+    printer.finish()
+    assert capfdbinary.readouterr().out == b"a\n"
+
+
+def test_batches_that_are_too_large_together_are_decompressed_one_by_one(capfdbinary):
+    value = b"v" * (fast_reader.MAX_GROUP_BYTES // 2)
+    batches = [build.build([Record(0, 5, None, value)], base_offset=offset, codec=ZSTD) for offset in range(2)]
+    (chunk,) = chunks_of(batches)
+    assert chunk.records() is None
+    printer = busy(Printer(Template("%S "), RecordFilter(), ALL, skip=False))
+    printer.print_chunk(chunk)
+    printer.finish()
+    assert capfdbinary.readouterr().out == b"%d " % len(value) * 2
+
+
+class FullOutput:
+    """Accepts `room` bytes, and is closed then."""
+
+    def __init__(self, room):
+        self.room = room
+
+    def write(self, data, timeout_ms):
+        if not self.room:
+            raise BrokenPipeError
+        size = min(self.room, len(data))
+        self.room -= size
+        return size
+
+
+def group_printer(formatter, limit, room, read_offsets):
+    printer = GroupPrinter(
+        formatter, RecordFilter(), limit, skip=False, out=FullOutput(room), check=lambda: None, now_ms=lambda: 0
+    )
+    printer.member = SimpleNamespace(mark_read=read_offsets.update, has_left=False)
+    return busy(printer)
+
+
+def test_a_member_marks_only_the_records_within_the_limit_as_read():
+    read_offsets = {}
+    printer = group_printer(Text({}), 3, ALL, read_offsets)
+    printer.print_chunk(*chunks_of(single_batches([b"abc"] * 10)))
+    printer.write()
+    assert read_offsets == {("t", 0): 3}
+
+
+def test_a_member_marks_only_the_records_that_were_written_completely_as_read():
+    read_offsets = {}
+    printer = group_printer(Text({}), ALL, len(b"abc\nabc\nab"), read_offsets)
+    printer.print_chunk(*chunks_of(single_batches([b"abc"] * 10)))
+    with pytest.raises(BrokenPipeError):
+        printer.write()
+    assert read_offsets == {("t", 0): 2}
+
+
+def test_a_member_stops_before_a_record_that_cannot_be_printed():
+    read_offsets = {}
+    printer = group_printer(Text({"value.deserializer": "ShortDeserializer"}), ALL, ALL, read_offsets)
+    with pytest.raises(UnprintableRecord):
+        printer.print_chunk(*chunks_of(single_batches([b"ab", b"cd", b"too long", b"ef"])))
+    assert read_offsets == {("t", 0): 2}
