@@ -1,5 +1,5 @@
 # Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos conformance browser hosts containers bench bench-page cluster rewrite docs pictures
+.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos compiled conformance browser hosts containers bench bench-page cluster rewrite docs pictures
 # Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
 # is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -9,6 +9,7 @@ PYTHON ?= $(or $(shell python3 -c '$(QUICK)' 2>/dev/null || /usr/bin/python3 -c 
 BIN := .venv/bin
 CODECS := server/kcli_protocol/precompiled_codecs.py
 DOCS_BIN := build/docs-venv/bin
+COMPILED_BIN := build/compiled-venv/bin
 # The demo needs only kcli itself. The tools of the tests take longer to install than kcli does.
 ifeq ($(MAKECMDGOALS),demo)
 INSTALLED := $(BIN)/.installed-for-demo
@@ -26,7 +27,7 @@ QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/confo
 $(INSTALLED): pyproject.toml constraints.txt
 	$(PYTHON) -c 'import sys; sys.exit("kcli needs Python 3.11 or newer: make PYTHON=python3.12") if sys.version_info < (3, 11) else None'
 	test -x $(BIN)/python || $(PYTHON) -m venv .venv
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt -e '.$(EXTRAS)'
+	KCLI_COMPILE=0 $(BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt -e '.$(EXTRAS)'
 	$(BIN)/python -m compileall -q kcli server  # with PYTHONDONTWRITEBYTECODE each start would compile all that it imports
 	touch $(sort $@ $(BIN)/.installed-for-demo)
 
@@ -34,6 +35,14 @@ $(CODECS): $(filter-out $(CODECS),$(wildcard server/kcli_protocol/*.py server/kc
   hatch_build.py kcli/client/admin/api_codecs.py kcli/client/pipeline/api_versions.py | $(INSTALLED)
 	$(BIN)/python hatch_build.py
 	$(BIN)/python -m compileall -q $@
+
+# The compiled build has an environment of its own, and is built again after every change of the source.
+$(COMPILED_BIN)/.installed: pyproject.toml constraints.txt hatch_build.py $(filter-out $(CODECS),$(shell find kcli server -name '*.py'))
+	test -x $(COMPILED_BIN)/python || $(PYTHON) -m venv build/compiled-venv
+	KCLI_COMPILE=1 $(COMPILED_BIN)/python -m pip install --quiet --disable-pip-version-check -c constraints.txt '.[dev]'
+	touch $@
+
+compiled: $(COMPILED_BIN)/.installed ; $(COMPILED_BIN)/kcli --version
 
 # The site's tools have an environment of their own, so that `make demo` and `make test` do not install them.
 $(DOCS_BIN)/.installed: docs/site/requirements.txt

@@ -22,10 +22,10 @@ def main() -> NoReturn:
         called = f"{called.removesuffix('.sh')}.sh"  # connect-internal-topics is also the name of kcli's own command
     args = [called, *sys.argv[1:]] if is_script else sys.argv[1:]
     if args == ["--version"]:  # answered without importing the parser
-        from kcli import KAFKA_VERSION, __version__
+        from kcli import version_line
 
         try:
-            os.write(1, f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)\n".encode())
+            os.write(1, f"{version_line()}\n".encode())
         except OSError as error:
             sys.exit(f"Cannot write: {error.strerror}")
         sys.exit(0)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kcli import KAFKA_VERSION, __version__
+from kcli import version_line
 from kcli.client.transport import request_trace
 from kcli.command_line import confluent_scripts, guesses, kafka_scripts
 from kcli.command_line.conventions import ALIASES
@@ -118,8 +118,6 @@ DISK_FULL = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
 
 AUTHORIZATION_FAILED = "_AUTHORIZATION_FAILED"  # the end of these error codes' names
 
-VERSION = f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)"
-
 
 class Commands(click.Group):
     """The table of commands as a click group: a command's module is imported when the command is used."""
@@ -175,7 +173,7 @@ def _show_all_commands(ctx: click.Context, param: click.Parameter, value: bool) 
 
 def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> None:
     if value:
-        print_result(VERSION)
+        print_result(version_line())
         ctx.exit()
 
 

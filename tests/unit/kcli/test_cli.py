@@ -119,7 +119,7 @@ def test_the_version_matches_the_distribution() -> None:
 
 @pytest.mark.parametrize("args", [["--version"], ["--version", "--debug"]])
 def test_the_version_is_printed_with_and_without_the_parser(args: list[str]) -> None:
-    assert kcli(*args).communicate() == (f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)\n", "")
+    assert kcli(*args).communicate() == (f"kcli {__version__} (Kafka {KAFKA_VERSION} tools) [pure Python]\n", "")
 
 
 def test_tracebacks_are_printed_only_with_debug(tmp_path: Path) -> None:
