@@ -24,71 +24,71 @@ if TYPE_CHECKING:
 # What each command does, in a line that fits into a terminal of 80 columns. The most used sections come first.
 SECTIONS = {
     "Topics and records": {
-        "topics": "List, describe, create, alter, delete topics.",
-        "console-consumer": "Print the records of a topic.",
-        "console-producer": "Write lines of standard input to a topic.",
+        "topics": "List, describe, create, alter or delete topics.",
+        "console-consumer": "Consume, search and print records.",
+        "console-producer": "Produce records from standard input.",
         "copy": "Copy records to another topic or cluster.",
         "sql": "Query topics and the cluster with SQL.",
-        "schemas": "List, show, compare, check, register schemas.",
-        "dead-letters": "Show why records have failed; send them back.",
-        "get-offsets": "Show first, last or timed offsets of partitions.",
+        "schemas": "Manage schemas in a schema registry.",
+        "dead-letters": "Inspect and replay a dead-letter queue (DLQ).",
+        "get-offsets": "Show the offsets of partitions.",
         "delete-records": "Delete the records before an offset or a time.",
     },
     "Groups": {
-        "consumer-groups": "List, describe, reset, copy consumer groups.",
-        "lag": "Show how far groups lag behind.",
-        "groups": "List, describe, reset, delete groups of any type.",
-        "share-groups": "List, describe, reset, delete share groups.",
-        "streams-groups": "List, describe, reset, delete Streams groups.",
+        "consumer-groups": "List, describe, reset or copy consumer groups.",
+        "lag": "Show consumer lag.",
+        "groups": "List, describe, reset or delete any group.",
+        "share-groups": "List, describe, reset or delete share groups.",
+        "streams-groups": "List, describe, reset or delete Streams groups.",
         "streams-application-reset": "Reset a Kafka Streams application.",
-        "console-share-consumer": "Print records as a member of a share group.",
+        "console-share-consumer": "Consume records in a share group.",
     },
     "Cluster": {
         "brokers": "List the brokers of a cluster.",
-        "history": "List the changes of all tools, newest first.",
-        "undo": "Take back the last change, of whichever tool.",
-        "doctor": "Find what is wrong, and how to fix it.",
-        "monitor": "Watch a cluster on a page in the browser.",
-        "configs": "Describe and change settings and users.",
-        "manifest": "The cluster as a file: export, diff, apply, undo.",
-        "acls": "List, add, remove ACLs; check who may do what.",
-        "reassign-partitions": "Move partitions between brokers; balance them.",
-        "leader-election": "Elect leaders of partitions.",
-        "log-dirs": "Show the log directories of the brokers.",
-        "transactions": "List, describe, abort transactions.",
-        "delegation-tokens": "Create, renew, expire, describe tokens.",
-        "client-metrics": "Choose which metrics clients report.",
-        "features": "Describe and change feature levels.",
-        "metadata-quorum": "Describe and change the controllers' quorum.",
+        "history": "List the changes made with kcli, newest first.",
+        "undo": "Revert the last change made with kcli.",
+        "doctor": "Check a cluster's health and suggest fixes.",
+        "monitor": "Monitor a cluster in a web UI; send alerts.",
+        "configs": "Describe or alter configs, quotas and users.",
+        "manifest": "Manage topics, ACLs and quotas as YAML.",
+        "acls": "List, add or remove ACLs; check permissions.",
+        "reassign-partitions": "Reassign partitions; balance or drain brokers.",
+        "leader-election": "Run a preferred or unclean leader election.",
+        "log-dirs": "Show log directories and their disk usage.",
+        "transactions": "List, describe or abort transactions.",
+        "delegation-tokens": "Manage delegation tokens.",
+        "client-metrics": "Manage client metrics subscriptions.",
+        "features": "Describe, upgrade or downgrade features.",
+        "metadata-quorum": "Describe or change the KRaft controller quorum.",
         "broker-api-versions": "Show which API versions each broker supports.",
-        "connect-internal-topics": "Create the topics of a Kafka Connect cluster.",
+        "connect-internal-topics": "Create Kafka Connect's internal topics.",
     },
     "Run servers": {
         "cluster": "Run a local cluster: up, status, down.",
-        "hosts": "Run a cluster over several hosts, by ssh.",
-        "storage": "Format the directories of a server.",
+        "hosts": "Deploy and run a cluster over SSH.",
+        "storage": "Format a server's log directories.",
         "server-start": "Start a server.",
         "server-stop": "Stop your servers on this machine.",
     },
-    "Measure": {
-        "producer-perf-test": "Measure how fast records are written.",
-        "consumer-perf-test": "Measure how fast records are read.",
-        "share-consumer-perf-test": "Measure how fast a share group reads.",
-        "e2e-latency": "Measure the time from writing to reading.",
-        "perf": "Find the highest rate; compare and merge runs.",
+    "Performance": {
+        "producer-perf-test": "Measure producer throughput and latency.",
+        "consumer-perf-test": "Measure consumer throughput.",
+        "share-consumer-perf-test": "Measure share consumer throughput.",
+        "e2e-latency": "Measure end-to-end latency.",
+        "perf": "Find the maximum throughput; compare runs.",
         "jmx": "Show the metrics of a server.",
     },
-    "Look inside": {
-        "dump-log": "Show what the files of a partition contain.",
-        "log": "Explain how an offset is found; compare replicas.",
+    "Inspect and verify": {
+        "dump-log": "Dump log segments and indexes.",
+        "log": "Trace an offset lookup; compare replica files.",
         "metadata-shell": "Browse the metadata log of a cluster.",
-        "replica-verification": "Compare the replicas of partitions.",
-        "verifiable-producer": "Write numbers and report each of them as JSON.",
-        "verifiable-consumer": "Read in a group and report it as JSON.",
-        "verifiable-share-consumer": "Read in a share group and report it as JSON.",
+        "replica-verification": "Verify that replicas have the same records.",
+        "verifiable-producer": "Produce numbers; print each result as JSON.",
+        "verifiable-consumer": "Consume in a group; print events as JSON.",
+        "verifiable-share-consumer": "Consume in a share group; print events as JSON.",
     },
-    "This program": {
-        "context": "Name clusters, and choose the current one.",
+    "Set up kcli": {
+        "context": "Save cluster connections; switch between them.",
         "completion": "Print a completion script for your shell.",
         "tools": "Install commands named like Kafka's scripts.",
     },
@@ -181,8 +181,8 @@ def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> No
     cls=Commands,
     # color: otherwise click removes from a pipe what looks like a colour, even if it is part of a name.
     context_settings={"help_option_names": ["-h", "--help"], "color": True},
-    epilog="Every command has examples: kcli topics --help. The cluster is the first of --bootstrap-server, --context, "
-    "$KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT, the current context, localhost:9092; its login is used, too.",
+    epilog="Every command has examples: kcli topics --help. The cluster is taken from --bootstrap-server, "
+    "--context, $KCLI_BOOTSTRAP_SERVER or $KCLI_CONTEXT, the current context, or localhost:9092, in that order.",
 )
 @click.option(
     "--version", is_flag=True, is_eager=True, expose_value=False, callback=_show_version, help="Show the version."
@@ -190,7 +190,7 @@ def _show_version(ctx: click.Context, param: click.Parameter, value: bool) -> No
 @click.option(
     "--help-all", is_flag=True, expose_value=False, callback=_show_all_commands, help="Describe all commands and exit."
 )
-@click.option("--debug", is_flag=True, expose_value=False, help="Show where a failure occurred.")
+@click.option("--debug", is_flag=True, expose_value=False, help="Print a traceback on failure.")
 def cli() -> None:
     """Apache Kafka's bin tools as one fast command."""
 
@@ -241,7 +241,7 @@ def _run_and_report(args: Sequence[str], obj: Any) -> int:
         return _report(refusal, debug)
     except OSError as error:
         if isinstance(error, FileNotFoundError) and not _current_folder_exists():
-            return _report(Failure("The current folder has been removed", "Go to another one: cd"), debug)
+            return _report(Failure("The current directory no longer exists", "Change to another directory: cd"), debug)
         if _output_is_closed():
             _discard_output()
             return SUCCESS
@@ -267,7 +267,7 @@ def _unusable_input(error: ValueError | MemoryError, args: Sequence[str]) -> Fai
     if isinstance(error, UnicodeEncodeError):  # a name in another encoding, where text is needed
         word = next((word for word in args if not word.isascii() and not spelling.is_text(word)), None)
         encoding = error.encoding.upper()
-        return None if word is None else Failure(f"{spelling.escaped(word)} is not text in {encoding}")
+        return None if word is None else Failure(f"{spelling.escaped(word)} is not valid {encoding}")
     if "integer string conversion" in str(error):  # see sys.set_int_max_str_digits
         return Failure(f"A number with more than {sys.get_int_max_str_digits()} digits is too large")
     return None
@@ -360,7 +360,7 @@ def _report(failure: Failure, debug: bool) -> int:
         print_message(err)
     advice = failure.advice
     if isinstance(failure, Refused) and failure.name.endswith(AUTHORIZATION_FAILED) and request_trace.tracer is None:
-        advice = advice or "--explain says which ACL is missing."
+        advice = advice or "Add --explain to see which ACL is missing."
     if advice == NO_BROKER:
         from kcli.cluster import default_cluster  # only if no broker answers
 

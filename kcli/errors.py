@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 SUCCESS, FAILED, INTERRUPTED = 0, 1, 130
 FEW = 5  # names in a message
-NO_BROKER = "Start one with 'kcli cluster up', or name yours with --bootstrap-server HOST:PORT."
+NO_BROKER = "Start one with 'kcli cluster up', or specify yours with --bootstrap-server HOST:PORT."
 
 
 class Failure(Exception):
@@ -61,7 +61,7 @@ class ClusterChanged(Setup):
     def __init__(self, address: str, pinned_id: str, other_id: str) -> None:
         super().__init__(
             f"Another cluster answers at {address} now: its id is {other_id}, and was {pinned_id}.",
-            "No change was sent to it. Check where this address leads, then run the command again.",
+            "No change was sent to it. Check which cluster this address points to, then run the command again.",
         )
 
 
@@ -94,14 +94,12 @@ class HungUp(Unreachable):
 
 def unsupported_groups(kind: str) -> Setup:
     """The failure where brokers do not support groups of this kind: share or streams."""
-    return Setup(f"This cluster has no {kind} groups: its brokers do not know them.", "Apache Kafka 4.2 and newer do.")
+    return Setup(f"This cluster does not support {kind} groups.", "They require Apache Kafka 4.2 or later.")
 
 
 def too_old_for_topologies() -> Setup:
     """The failure where brokers do not keep the topologies of applications."""
-    return Setup(
-        "The brokers of this cluster do not keep topologies of applications.", "Apache Kafka 4.4 and newer do."
-    )
+    return Setup("This cluster does not store Streams topologies.", "That requires Apache Kafka 4.4 or later.")
 
 
 def wrong_advertised_address(failure: Unreachable, broker: int, reported_by: str) -> Unreachable:
@@ -111,7 +109,7 @@ def wrong_advertised_address(failure: Unreachable, broker: int, reported_by: str
     """
     return Unreachable(
         f"{failure.message} (the address of broker {broker}, as the broker at {reported_by} reports it)",
-        f"If broker {broker} is up, correct its advertised.listeners: they have to be reachable from here.",
+        f"If broker {broker} is up, check its advertised.listeners: they must be reachable from this machine.",
     )
 
 

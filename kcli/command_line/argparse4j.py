@@ -200,7 +200,7 @@ def connection(body: Body | None = None, /, *, optional: bool = False, old_confi
         declared = _connection(with_admin)
         if old_config is None:
             return declared
-        help_text = "Old name of --command-config."
+        help_text = "Deprecated: use --command-config."
         return click.option(f"--{old_config}", "old_config", metavar="FILE", help=help_text)(declared)
 
     return decorate if body is None else decorate(body)
@@ -264,7 +264,7 @@ _connection = options.together(
     click.option("--bootstrap-server", "-b", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP),
     click.option("--bootstrap-controller", "-C", metavar="HOST:PORT,...", help="Connect to these controllers instead."),
     click.option("--command-config", "-c", metavar="FILE", help="Client properties file."),
-    click.option("--command-property", metavar="KEY=VALUE", multiple=True, help="One client property; repeatable."),
+    click.option("--command-property", metavar="KEY=VALUE", multiple=True, help="A client property; can be repeated."),
 )
 
 

@@ -74,7 +74,7 @@ def confirm(prompt: Prompt, subject: Subject | None = None) -> None:
         show_plan(() if prompt.is_required else prompt.lines)
         return
     if not prompts.can_prompt():
-        raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} To do it, add --yes.")
+        raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} To confirm, add --yes.")
     with prompts.on_terminal():
         show_plan(prompt.lines, is_whole=prompt.is_required)
     if not ask(prompt.question, where=prompt.where, subject=subject):
@@ -121,7 +121,7 @@ def ask_as_kafka(question: str) -> bool:
     _refuse_read_only(None)
     if not sys.stdin.isatty():
         print_message(question, on_stdout=True)
-        raise Failure("This has to be confirmed at a terminal", "Say --force if that is meant.")
+        raise Failure("This requires confirmation on a terminal", "To skip the prompt, add --force.")
 
     def read_answer() -> bool:
         if is_script_call():
@@ -159,5 +159,5 @@ def _await_answer(read_answer: Callable[[], bool], subject: Subject | None, wher
 
 def changed_meanwhile(change: str) -> Setup:
     """The failure if a plan is out of date before its first request."""
-    moment = "while the question waited" if prompts.was_answered() else "since this command has read it"
+    moment = "while the prompt was open" if prompts.was_answered() else "after this command read it"
     return Setup(f"{change} {moment}", f"{NOTHING_CHANGED} Run the command again.")

@@ -133,7 +133,7 @@ def connection(
         if controllers:
             declared.insert(1, _CONTROLLERS)
         if old_config:
-            help_text = "The old name of --command-config."
+            help_text = "Deprecated: use --command-config."
             declared.append(click.option(f"--{old_config}", "old_config", metavar="FILE", help=help_text))
         return together(*declared)(with_connection)
 
@@ -142,13 +142,15 @@ def connection(
 
 _CONNECTION = (
     click.option("--bootstrap-server", metavar="HOST:PORT,...", help=BOOTSTRAP_HELP),
-    click.option("--command-config", metavar="FILE", help="Client properties file (security.protocol=... and so on)."),
+    click.option(
+        "--command-config", metavar="FILE", help="Client properties file, for example with TLS and SASL configs."
+    ),
     click.option(
         "--command-property",
         metavar="KEY=VALUE",
         multiple=True,
         shell_complete=setting_names("client"),
-        help="One client property; repeatable.",
+        help="A client property; can be repeated.",
     ),
 )
 _CONTROLLERS = click.option(
@@ -157,7 +159,7 @@ _CONTROLLERS = click.option(
 
 
 def _timeout_option(default_ms: int) -> Decorator:
-    help_text = f"How long a call may take. Default: {default_ms}."
+    help_text = f"The timeout of each call. Default: {default_ms}."
     return click.option(
         "--timeout", waiting.CONNECTION_TIMEOUT, type=LONG, default=default_ms, metavar="MS", help=help_text
     )
@@ -165,7 +167,7 @@ def _timeout_option(default_ms: int) -> Decorator:
 
 def _timeouts(timeout_ms: int) -> dict[str, str]:
     if timeout_ms <= 0:
-        raise Failure(f"Option timeout has to be more than 0, not {timeout_ms}")
+        raise Failure(f"Option timeout must be greater than 0, not {timeout_ms}")
     return {"request.timeout.ms": str(timeout_ms), "default.api.timeout.ms": str(timeout_ms)}
 
 
@@ -230,11 +232,11 @@ def check_settings(settings: Iterable[str], *, has_address: bool) -> None:
     for setting in unknown:
         if setting.affects_connection:
             raise Setup(
-                f"Unknown setting {setting.name}: without it the connection may be another one than you mean",
-                f"Did you mean {setting.suggestion}?" if setting.suggestion else "Correct it or leave it out.",
+                f"Unknown config {setting.name}: it looks like a misspelled address or security config",
+                f"Did you mean {setting.suggestion}?" if setting.suggestion else "Correct or remove it.",
             )
     for setting in unknown[:MAX_SHOWN_SETTINGS]:
         suggestion = f". Did you mean {setting.suggestion}?" if setting.suggestion else ""
-        print_message(f"The client does not know the setting '{setting.name}'; it is ignored{suggestion}")
+        print_message(f"Ignoring unknown client config '{setting.name}'{suggestion}")
     if unknown[MAX_SHOWN_SETTINGS:]:
-        print_message(f"Nor does it know {len(unknown) - MAX_SHOWN_SETTINGS} others")
+        print_message(f"Ignoring {len(unknown) - MAX_SHOWN_SETTINGS} more unknown configs")

@@ -100,8 +100,8 @@ CHANGES = {
 }  # fmt: skip
 # The parser gives these flags their help, wherever they are declared. All other commands accept --yes, too.
 FLAG_HELP = {
-    "--dry-run": "Show what would change, and change nothing.",
-    "--yes": "Go ahead without asking for confirmation.",
+    "--dry-run": "Show what would change without changing anything.",
+    "--yes": "Skip confirmation prompts.",
 }
 # The last sentence of a dry run.
 NOTHING_CHANGED = "Nothing was changed."

@@ -16,13 +16,15 @@ from kcli_protocol.errors import Rejected
 
 UNKNOWN_PRINCIPAL = "User:NAME"
 PRINCIPAL_NOTE = (
-    f"The brokers know the name of {UNKNOWN_PRINCIPAL}: they derive it from your certificate, token or ticket."
+    f"Replace {UNKNOWN_PRINCIPAL} with the principal that brokers derive from your certificate, token or ticket."
 )
 UNKNOWN_NAME = "NAME"
-TOPIC_NOTE = f"The brokers do not say which topic {UNKNOWN_NAME} is: it is one that the group reads."
+TOPIC_NOTE = (
+    f"Replace {UNKNOWN_NAME} with a topic that the group consumes; the brokers do not report which one was denied."
+)
 DENIED = "If this ACL exists, another one denies the operation. To see which:"
 NOTHING_REFUSED = (
-    "No broker reported a missing right. Lists leave out what you may not describe, as if it did not exist."
+    "No broker reported a missing permission. Lists omit the resources that you are not allowed to describe."
 )
 
 

@@ -246,13 +246,14 @@ OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
     },
     "console-producer": {
         **dict.fromkeys(
-            ("-f", "-l", "--from-file"), "For a record for each line: < FILE. For one record: --file FILE."
+            ("-f", "-l", "--from-file"),
+            "For one record per line: < FILE. For the whole file as one record: --file FILE.",
         ),
-        "--timestamp": 'A line of --input json can have one: {"timestamp": 1769860800000, "value": "a"}',
+        "--timestamp": 'Set the timestamp with --input json: {"timestamp": 1769860800000, "value": "a"}',
     },
     "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": "To skip the prompt: --yes"},
     "delete-records": {"--all": "For all records: --before latest"},
-    "consumer-groups": {"--to": "Type: kcli groups reset GROUP --to earliest"},
+    "consumer-groups": {"--to": "Run: kcli groups reset GROUP --to earliest"},
     "groups": dict.fromkeys(("-t", "--topic"), "For the groups of a topic: kcli lag -t TOPIC"),
     "groups reset": dict.fromkeys(("-p", "--partition", "--partitions"), "Add partitions to the topic: -t orders:0,1"),
 }
@@ -262,9 +263,9 @@ WORD_HINTS: Mapping[str, Mapping[str, str]] = {
     "": {
         **dict.fromkeys(("purge", "empty", "truncate"), _EMPTY_TOPIC),
         **dict.fromkeys(("search", "grep", "find"), "To search: kcli consume TOPIC --grep TEXT --until latest"),
-        **dict.fromkeys(("tail", "head"), "Type: kcli consume TOPIC --last 10, or kcli consume TOPIC --follow"),
+        **dict.fromkeys(("tail", "head"), "Run: kcli consume TOPIC --last 10, or kcli consume TOPIC --follow"),
         **dict.fromkeys(("reset", "rewind", "seek"), "To reset a group: kcli groups reset GROUP --to -1h"),
-        **dict.fromkeys(("delete", "rm"), "Type: kcli topics delete NAME, or kcli groups delete NAME"),
+        **dict.fromkeys(("delete", "rm"), "Run: kcli topics delete NAME, or kcli groups delete NAME"),
     },
     "topics": {
         **dict.fromkeys(("purge", "empty", "truncate", "clear", "trim", "trim-prefix"), _EMPTY_TOPIC),
@@ -272,7 +273,7 @@ WORD_HINTS: Mapping[str, Mapping[str, str]] = {
             ("copy", "clone", "rename"), "To copy a topic: kcli copy --topic TOPIC --to-topic NEW --create"
         ),
     },
-    "configs": {"unset": "Type: kcli configs alter TOPIC --delete-config NAME"},
+    "configs": {"unset": "Run: kcli configs alter TOPIC --delete-config NAME"},
 }
 
 

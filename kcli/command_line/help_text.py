@@ -35,7 +35,7 @@ def program_overview(summary_text: str, summaries: Mapping[str, str], daily: Seq
         *definition_lines([(name, summaries[ALIASES.get(name, name)]) for name in daily], columns),
         "",
         *wrap_sentence(f"Also: {others}", columns),
-        *wrap_sentence("Examples: kcli COMMAND --help. All commands described: kcli --help-all.", columns),
+        *wrap_sentence("Examples: kcli COMMAND --help. Descriptions: kcli --help-all.", columns),
     ]
     return "\n".join(lines)
 

@@ -26,7 +26,7 @@ from kcli.text import spelling
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
-PAIR_ADVICE = "A client setting needs --command-property before it."
+PAIR_ADVICE = "Pass client configs with --command-property."
 # The metavars of options that take a path.
 FILE, FOLDER = "FILE", "DIR"
 # The metavar of options that take one or more pairs: --command-property acks=1 linger.ms=10
@@ -39,7 +39,7 @@ WAIT = "kcli.wait"
 DRY_RUN, YES = "kcli.dry_run", "kcli.yes"
 # The key for whether the line has a short form.
 SHORT_FORM = "kcli.short_form"
-EXPLAIN_HELP = "If brokers refuse, print the commands that add the missing ACLs."
+EXPLAIN_HELP = "If authorization fails, print the commands that add the missing ACLs."
 
 
 class UnknownWord(Usage):
@@ -335,7 +335,7 @@ class KafkaCommand(click.Command):
             advice = self._explain_second_value(previous, words[0], given) if previous else None
             advice = short_forms.explain_word(ctx, words[0]) or advice
             stray = next((word for word in words if "=" in word), words[0])
-            message = f"'{properties.hide_secrets(stray)}' is not understood here"
+            message = f"'{properties.hide_secrets(stray)}' is not a valid argument here"
             advice = advice or self._suggest_option(stray, by_spelling, given)
             if self.actions and not any(map(given.has, self.actions)) and "=" not in stray:
                 raise UnknownWord(message, advice, f"action '{stray}'")
@@ -370,9 +370,11 @@ class KafkaCommand(click.Command):
         if option.is_flag or not value:
             return None
         if option.metavar not in _PATH_TYPES and os.path.lexists(value) and os.path.lexists(word):
-            return f"The shell has replaced a star by names of files. Keep it in quotes: --{name} '*'"
+            return f"The shell expanded * to file names. Quote it: --{name} '*'"
         if option.multiple and ("=" in word) == ("=" in value):
-            return f"--{name} takes one value. Repeat it before the next: --{name} {properties.hide_secrets(word)}"
+            return (
+                f"--{name} takes one value. Repeat the option for each value: --{name} {properties.hide_secrets(word)}"
+            )
         return None
 
     def _suggest_option(self, word: str, by_spelling: Mapping[str, click.Option], given: Given) -> str | None:
@@ -382,13 +384,13 @@ class KafkaCommand(click.Command):
         if "=" in word:
             return PAIR_ADVICE if "--command-property" in by_spelling and "--config" not in by_spelling else None
         if not word:
-            return "Is it a variable that is not set?"
+            return "Is a shell variable unset?"
         subcommands = getattr(self, "subcommands", ())
         if word in [*subcommands]:
-            return f"{word} comes first, before all options."
+            return f"{word} must come before all options."
         if self.actions and not any(map(given.has, self.actions)):
             actions = [*self.actions, *subcommands]
-            return spelling.did_you_mean(word, actions) or f"Name an action before it: {', '.join(self.actions)}."
+            return spelling.did_you_mean(word, actions) or f"Specify an action first: {', '.join(self.actions)}."
         subject = next((name for name in ("topic", "group") if f"--{name}" in by_spelling), None)
         return f"Did you mean --{subject} {word}?" if subject and not given.has(subject) else None
 
@@ -505,9 +507,9 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
         value = rest.pop(0)
     # An empty value comes from a variable that is not set, and must not mean "no file".
     if not value and option.metavar == FILE:
-        raise Usage(f"--{name} names no file: its value is empty")
+        raise Usage(f"--{name} requires a file name, but its value is empty")
     if option.metavar not in (FILE, FOLDER) and not spelling.is_text(value):
-        raise Usage(f"--{name} {spelling.escaped(value)}: this is not text in UTF-8")
+        raise Usage(f"--{name} {spelling.escaped(value)}: this is not valid UTF-8")
     if given.has(name) and not option.multiple:
         raise Failure(f"Found multiple arguments for option {name}, but you asked for only one")
     if value[:1].isdigit() and value[-1:].isalpha():
@@ -522,7 +524,7 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
 def _refuse_negated_yes(token: str) -> None:
     """A flag's value is ignored, as in Kafka's tools. That must not turn a no into a yes."""
     if token.lower() in ("--yes=false", "--yes=no", "--yes=0", "--yes="):
-        raise Usage("--yes takes no value", "To be asked, leave it out.")
+        raise Usage("--yes takes no value", "Omit it to get a confirmation prompt.")
 
 
 def _context_option() -> click.Option:
@@ -536,7 +538,7 @@ def _context_option() -> click.Option:
         expose_value=False,
         callback=keep,
         shell_complete=contexts.complete_name,
-        help="The cluster with this name, and its login (kcli context --help).",
+        help="Use this context's cluster and credentials (see kcli context --help).",
     )
 
 
@@ -551,7 +553,7 @@ def _wait_option() -> click.Option:
         metavar="S",
         expose_value=False,
         callback=keep,
-        help="Wait this long for a broker that is still starting, such as 60s.",
+        help="How long to wait for a broker that is still starting, such as 60s.",
     )
 
 
@@ -567,7 +569,7 @@ def _version_option(version: str) -> click.Option:
         is_eager=True,
         expose_value=False,
         callback=show,
-        help="Show the version of Kafka that kcli follows, and exit.",
+        help="Show the Kafka version that kcli is compatible with, and exit.",
     )
 
 
@@ -593,4 +595,4 @@ def _explain_option() -> click.Option:
 
 
 def _debug_option() -> click.Option:
-    return click.Option(["--debug"], is_flag=True, expose_value=False, help="Show where a failure occurred.")
+    return click.Option(["--debug"], is_flag=True, expose_value=False, help="Print a traceback on failure.")

@@ -36,42 +36,42 @@ FILES = tuple(
     )
 )
 
-_CONNECT = "Use that of Apache Kafka: it works with every cluster, including those of kcli cluster up."
+_CONNECT = "Use Apache Kafka's script. It also works with clusters started by kcli cluster up."
 _NO_ZOOKEEPER = "Kafka 4.0 removed ZooKeeper"
 # Scripts without a command of the same name: the reason, and what to use instead.
 UNSUPPORTED = {
-    "connect-distributed": ("connect-distributed.sh runs connectors, which are Java: it needs a JVM", _CONNECT),
-    "connect-mirror-maker": ("connect-mirror-maker.sh runs connectors, which are Java: it needs a JVM", _CONNECT),
-    "connect-plugin-path": ("connect-plugin-path.sh looks into Java plugins: it needs a JVM", _CONNECT),
-    "connect-standalone": ("connect-standalone.sh runs connectors, which are Java: it needs a JVM", _CONNECT),
+    "connect-distributed": ("connect-distributed.sh runs Java connectors and needs a JVM", _CONNECT),
+    "connect-mirror-maker": ("connect-mirror-maker.sh runs Java connectors and needs a JVM", _CONNECT),
+    "connect-plugin-path": ("connect-plugin-path.sh inspects Java plugins and needs a JVM", _CONNECT),
+    "connect-standalone": ("connect-standalone.sh runs Java connectors and needs a JVM", _CONNECT),
     "consumer-offset-checker": (
         "kafka-consumer-offset-checker.sh was removed in Kafka 1.0",
-        "Type: kcli consumer-groups --describe --group GROUP",
+        "Run: kcli consumer-groups --describe --group GROUP",
     ),
     "mirror-maker": (
         "kafka-mirror-maker.sh was removed in Kafka 4.0",
-        "Use connect-mirror-maker.sh of Apache Kafka: it needs a JVM.",
+        "Use Apache Kafka's connect-mirror-maker.sh, which needs a JVM.",
     ),
     "preferred-replica-election": (
         "kafka-preferred-replica-election.sh was removed in Kafka 3.0",
-        "Type: kcli leader-election --election-type preferred --all-topic-partitions",
+        "Run: kcli leader-election --election-type preferred --all-topic-partitions",
     ),
     "replay-log-producer": (
         "kafka-replay-log-producer.sh was removed in Kafka 2.0",
-        "Type: kcli console-consumer --topic FROM --from-beginning | kcli console-producer --topic TO",
+        "Run: kcli console-consumer --topic FROM --from-beginning | kcli console-producer --topic TO",
     ),
     "simple-consumer-shell": (
         "kafka-simple-consumer-shell.sh was removed in Kafka 2.0",
-        "Type: kcli console-consumer --topic TOPIC --partition N --offset earliest",
+        "Run: kcli console-consumer --topic TOPIC --partition N --offset earliest",
     ),
     "trogdor": (
-        "trogdor.sh runs agents and workloads that are Java: it needs a JVM",
-        "kcli perf measures, and kcli cluster kill, pause and partition make faults.",
+        "trogdor.sh runs Java agents and workloads and needs a JVM",
+        "Use kcli perf for benchmarks, and kcli cluster kill, pause and partition to inject faults.",
     ),
-    "zookeeper-security-migration": (_NO_ZOOKEEPER, "kcli acls shows and changes who may do what."),
-    "zookeeper-server-start": (_NO_ZOOKEEPER, "Kafka's nodes need none. Start some: kcli cluster up"),
-    "zookeeper-server-stop": (_NO_ZOOKEEPER, "Kafka's nodes need none. Stop them: kcli cluster down"),
-    "zookeeper-shell": (_NO_ZOOKEEPER, "kcli metadata-shell shows what Kafka keeps itself today."),
+    "zookeeper-security-migration": (_NO_ZOOKEEPER, "Use kcli acls to manage permissions."),
+    "zookeeper-server-start": (_NO_ZOOKEEPER, "KRaft clusters do not need it. To start one: kcli cluster up"),
+    "zookeeper-server-stop": (_NO_ZOOKEEPER, "KRaft clusters do not need it. To stop one: kcli cluster down"),
+    "zookeeper-shell": (_NO_ZOOKEEPER, "Use kcli metadata-shell to browse the KRaft metadata."),
 }
 
 # The classes that kafka-run-class.sh starts, without their packages, which have changed for most of them.
@@ -181,12 +181,13 @@ def command_of_class(words: Sequence[str]) -> list[str]:
             del rest[:1]
     if not rest or rest[0] in ("-h", "--help"):
         usage = "USAGE: kcli run-class [-daemon] [-name servicename] [-loggc] classname [opts]"
-        raise Usage(usage, "Each tool has a name of its own, too: kcli --help")
+        raise Usage(usage, "Each tool is also a kcli command: see kcli --help")
     class_name, *rest = rest
     command = _CONNECT_CLASSES.get(class_name) or CLASSES.get(class_name.rpartition(".")[2])
     if command is None:
         raise Usage(
-            f"kcli runs no Java, and has no command for {class_name}", "Use kafka-run-class.sh of Apache Kafka."
+            f"kcli cannot run Java classes, and has no command for {class_name}",
+            "Use Apache Kafka's kafka-run-class.sh.",
         )
     return [command, *daemon, *rest]
 
@@ -202,4 +203,4 @@ def refuse_unsupported_script(typed: str, name: str) -> None:
     if name in UNSUPPORTED:
         raise Usage(*UNSUPPORTED[name])
     if windows:
-        raise Usage(f"{windows[0]} is a script for Windows", f"Type: kcli {name}")
+        raise Usage(f"{windows[0]} is a script for Windows", f"Run: kcli {name}")

@@ -26,21 +26,21 @@ RENAMED = {
     "topics": ("topic",),
     "whitelist": ("include",),
 }
-_ONLY_ONE = "There is only one kind of consumer now: leave it out."
-_ONE_PRODUCER = "There is only one kind of producer now: leave it out."
-_NO_EFFECT = "Kafka's tools have removed it without a replacement: leave it out."
-_NO_ZOOKEEPER = "Kafka 4.0 removed ZooKeeper. Name the brokers instead: --bootstrap-server HOST:PORT."
-_SETTING = "It is a client setting now: --command-property {}"
+_ONLY_ONE = "There is only one consumer implementation now. Omit the option."
+_ONE_PRODUCER = "There is only one producer implementation now. Omit the option."
+_NO_EFFECT = "Kafka removed this option without a replacement. Omit it."
+_NO_ZOOKEEPER = "Kafka 4.0 removed ZooKeeper. Specify the brokers instead: --bootstrap-server HOST:PORT."
+_SETTING = "It is now a client config: --command-property {}"
 REMOVED = {
-    "authorizer": "The brokers' own authorizer answers: leave it out.",
+    "authorizer": "The brokers' authorizer is always used. Omit the option.",
     "authorizer-properties": _NO_ZOOKEEPER,
     "batch-size": _SETTING.format("batch.size=BYTES"),
-    "blacklist": "It was removed. --include takes a regular expression, which can leave topics out: '(?!logs).*'.",
+    "blacklist": "It was removed. --include takes a regular expression, which can exclude topics: '(?!logs).*'.",
     "compression-codec": _SETTING.format("compression.type=CODEC"),
-    "controllers": "Metadata are read from files now: --directory DIR",
+    "controllers": "Metadata is now read from files: --directory DIR",
     "csv-reporter-enabled": _NO_EFFECT,
-    "delete-consumer-offsets": "Type: kcli consumer-groups --delete-offsets --group GROUP --topic TOPIC",
-    "disable-rack-aware": "Racks are used if brokers have them. To choose yourself: --replica-assignment",
+    "delete-consumer-offsets": "Run: kcli consumer-groups --delete-offsets --group GROUP --topic TOPIC",
+    "disable-rack-aware": "Racks are always used. To assign replicas manually: --replica-assignment",
     "force": _NO_EFFECT,
     "initial-message-id": "Records are numbered with --payload-monotonic now.",
     "key-serializer": _NO_EFFECT,

@@ -126,7 +126,7 @@ def output(body: Callable[..., Report]) -> Body:
         return report.exit_code or (FAILED if report.failures or report.failed else SUCCESS)
 
     choice = click.Choice(["text", "json", "yaml"])
-    option = click.option("--output", type=choice, default="text", help="The format of the result. Default: text.")
+    option = click.option("--output", type=choice, default="text", help="The output format. Default: text.")
     return option(print_report)
 
 
@@ -203,7 +203,7 @@ def deprecation_notice(old: str, new: str) -> str:
 
 def warn_of_ignored_settings(client: str, settings: Iterable[str]) -> None:
     for name in settings:
-        print_message(f"The {client} does not know the setting '{name}'; it is ignored")
+        print_message(f"Ignoring unknown {client} config '{name}'")
 
 
 def now_ms() -> int:

@@ -75,7 +75,7 @@ class CommandGuard:
     def approve(self, mark: "Mark | None") -> None:
         """Return if a cluster with this mark may be changed. Raises ChangeRefused."""
         if self._call.meta.get(DRY_RUN):
-            raise ChangeRefused("This dry run cannot go on without changing the cluster", NOTHING_CHANGED)
+            raise ChangeRefused("This dry run cannot continue without changing the cluster", NOTHING_CHANGED)
         if mark is None:
             return
         refuse_read_only(mark)

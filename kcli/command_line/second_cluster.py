@@ -57,9 +57,11 @@ def cluster_options(prefix: str, role: str) -> connecting.Decorator:
             f"--{prefix}-context",
             metavar="NAME",
             shell_complete=contexts.complete_name,
-            help=f"The {role} cluster, by its name.",
+            help=f"The {role} cluster's context.",
         ),
-        click.option(f"--{prefix}-bootstrap-server", metavar="HOST:PORT,...", help=f"The {role} cluster, by address."),
+        click.option(
+            f"--{prefix}-bootstrap-server", metavar="HOST:PORT,...", help=f"The {role} cluster's bootstrap servers."
+        ),
         click.option(f"--{prefix}-config", metavar="FILE", help=f"Client properties file for the {role} cluster."),
     )
 
@@ -69,7 +71,9 @@ def named_cluster(
 ) -> NamedCluster | None:
     """The cluster that the options name; None if none of them was given. Raises Setup."""
     if context is not None and bootstrap is not None:
-        raise Setup(f"--{prefix}-context and --{prefix}-bootstrap-server each name a cluster", "Leave one of them out.")
+        raise Setup(
+            f"--{prefix}-context and --{prefix}-bootstrap-server both specify a cluster", "Use only one of them."
+        )
     if context is None and bootstrap is None:
         if config is None:
             return None

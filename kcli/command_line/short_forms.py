@@ -148,7 +148,7 @@ def _main_tokens(
             advice += f" For several: --include {shlex.quote('|'.join(words))}"
         elif command == "console-producer":
             advice += f" To send a record: --value {shlex.quote(' '.join(words[1:]))}"
-        raise Usage(f"'{words[1]}' is not understood here", advice)
+        raise Usage(f"'{words[1]}' is not a valid argument here", advice)
     return [f"{name}={word}" for word in words]
 
 

@@ -37,7 +37,7 @@ def load(
 
     empty, lacking, quick_check  as for `parse`
     """
-    text = read_bytes(path, MAX_BYTES, "A plan for a million partitions is smaller.")
+    text = read_bytes(path, MAX_BYTES, "Even a plan for a million partitions is smaller.")
     return parse(
         text, schema, path, empty=empty, lacking=lacking, quick_check=quick_check, quick_item_check=quick_item_check
     )
@@ -70,7 +70,7 @@ def parse(
         ) from error
     for field, words in lacking.items():
         if isinstance(value, dict) and field not in value:
-            raise Setup(words, f'{named} has to be an object with the field "{field}".')
+            raise Setup(words, f'{named} must be an object with the field "{field}".')
     if quick_check is None or not quick_check(value):
         check(value, schema, named, quick_item_check)
     return value
@@ -80,7 +80,7 @@ def load_yaml(path: str, schema: str) -> Any:
     """Read a YAML file that must match a schema; duplicate names are refused. Raises Setup."""
     from kcli.files import yaml_values  # slow to import, and rarely needed
 
-    data = read_bytes(path, MAX_YAML_BYTES, "A description of 100 hosts is smaller.")
+    data = read_bytes(path, MAX_YAML_BYTES, "Even an inventory of 100 hosts is smaller.")
     try:
         value = yaml_values.read_yaml(decode_text(data)[0])
     except yaml_values.InvalidYaml as error:
@@ -99,7 +99,7 @@ def read_bytes(path: str, most: int, advice: str) -> bytes:
     except OSError as error:
         raise Setup(f"Unable to read file {path}", f"{error.strerror}.") from error
     if len(data) > most:
-        raise Setup(f"{path} is larger than {most >> 20} MB", f"Is it the right one? {advice}")
+        raise Setup(f"{path} is larger than {most >> 20} MB", f"Is it the right file? {advice}")
     return data
 
 
@@ -179,7 +179,7 @@ def _value(text: bytes) -> Any:
 
 
 def _constant(text: str) -> None:
-    raise ValueError(f"{text} is no number")
+    raise ValueError(f"{text} is not a number")
 
 
 def _advice(error: ValueError, named: str) -> str | None:
@@ -191,7 +191,7 @@ def _advice(error: ValueError, named: str) -> str | None:
         match = re.search(rf"^{heading}\s*^(?={{)", document, re.MULTILINE)
         if match:
             line = document.count("\n", 0, match.end()) + 1
-            message = f"There is text around the plan, as the tool prints it. Keep line {line}, below '{heading}'"
+            message = f"The file has the tool's whole output, not only the plan. Keep line {line}, below '{heading}'"
             return f"{message}: sed -n {line}p {shlex.quote(named)} > plan.json"
     if not document.strip():
         return "It is empty."
@@ -201,7 +201,7 @@ def _advice(error: ValueError, named: str) -> str | None:
     if rest.startswith(("//", "/*", "#")):
         return "JSON has no comments: remove them."
     if rest[:1] in ("'", "\u201c", "\u201d", "\u2018") or error.msg.startswith("Expecting property name"):
-        return 'Names and texts need double quotes: "topic".'
+        return 'Keys and strings need double quotes: "topic".'
     return None
 
 

@@ -54,12 +54,12 @@ def _temporary(variable: str) -> str:
     import tempfile  # takes 5 ms
 
     home = os.path.join(tempfile.gettempdir(), f"kcli-{os.getuid()}")
-    advice = f"Name a folder of yours: export {variable}=/path/to/folder"
+    advice = f"Specify a writable directory: export {variable}=/path/to/directory"
     try:
         os.makedirs(home, mode=0o700, exist_ok=True)
         status = os.lstat(home)
     except OSError as error:
-        raise Setup(f"There is no home folder, and {home} cannot be made: {error.strerror}", advice) from error
+        raise Setup(f"There is no home directory, and {home} cannot be created: {error.strerror}", advice) from error
     if status.st_uid != os.getuid() or not stat.S_ISDIR(status.st_mode):
-        raise Setup(f"There is no home folder, and {home} belongs to another user", advice)
+        raise Setup(f"There is no home directory, and {home} belongs to another user", advice)
     return home

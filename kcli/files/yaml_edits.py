@@ -35,7 +35,7 @@ def apply_values(text: str, new_values: Mapping[str, Any], path: str) -> str:
         is_right = False
     if not is_right:  # the text has aliases, or another form that these edits do not support
         document = yaml.safe_dump(dict(new_values), sort_keys=False, default_flow_style=None)
-        raise Failure(f"{path} is written in a way that kcli cannot change. It should say:\n{document}")
+        raise Failure(f"{path} uses YAML syntax that kcli cannot edit. Change it to:\n{document}")
     return text
 
 

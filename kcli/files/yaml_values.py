@@ -64,7 +64,7 @@ class _Loader(yaml.SafeLoader):
             line = key.start_mark.line + 1
             if not isinstance(name, str):
                 displayed_name = name if isinstance(name, Hashable) else key.id
-                raise InvalidYaml(f"the name {displayed_name} is not text: put it in quotes", line)
+                raise InvalidYaml(f"the name {displayed_name} is not a string: put it in quotes", line)
             if name in names:
                 raise InvalidYaml(f"the name {name} occurs twice", line)
             names.add(name)

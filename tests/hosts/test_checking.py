@@ -17,7 +17,7 @@ def test_check_and_dry_run_change_nothing(hosts: Network) -> None:
 def test_without_a_terminal_up_needs_yes(hosts: Network) -> None:
     result = hosts.admin.run("kcli hosts up")
     assert result.returncode == 1
-    assert result.stderr.endswith("Nothing was changed. To do it, add --yes.\n")
+    assert result.stderr.endswith("Nothing was changed. To confirm, add --yes.\n")
 
 
 def test_a_host_name_that_leads_to_another_host_is_a_problem(hosts: Network) -> None:

@@ -85,7 +85,7 @@ def _command(name: str, page: HelpPage) -> Iterator[str]:
             (f"[`{inner_name}`](#{anchor}-{inner_name.lower()})", _escaped(summary(inner)))
             for inner_name, inner in page.subcommands.items()
         ]
-        yield _table("sub-command", rows)
+        yield _table("subcommand", rows)
     if options := page.options_of(Kind.MAIN) + page.options_of(Kind.RARE):
         yield _option_table("option", options)
     common = page.options_of(Kind.CONNECTION) + page.options_of(Kind.GENERAL)

@@ -13,4 +13,4 @@ def new_password(text: str) -> bytes:
     try:
         return text.encode()
     except UnicodeEncodeError as error:
-        raise Failure("The password is not UTF-8 text", "Save its file in UTF-8.") from error
+        raise Failure("The password is not UTF-8 text", "Save the password file as UTF-8.") from error

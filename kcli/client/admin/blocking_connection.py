@@ -214,7 +214,7 @@ class BlockingConnection:
         if wait_s > limit_s:
             raise Refused(
                 ErrorCode.THROTTLING_QUOTA_EXCEEDED,
-                f"The broker at {self.named} throttles this client for {in_seconds(wait_s)}",
+                f"The broker at {self.named} is throttling this client for {in_seconds(wait_s)}",
             )
         if wait_s > 0:
             self._sleep(wait_s)

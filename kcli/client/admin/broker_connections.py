@@ -352,7 +352,7 @@ class BrokerConnections:
 def advise_on_controller(failure: Failure) -> None:
     """Add the likely cause to the error of a change without a response: brokers wait for the controller."""
     if not failure.advice:
-        failure.advice = "Changes need an active controller. To see whether there is one:"
+        failure.advice = "Changes require an active controller. To check for one:"
         failure.command = ("doctor", "quorum")
 
 

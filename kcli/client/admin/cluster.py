@@ -24,10 +24,10 @@ def describe_cluster(kafka: Routing, *, controllers: bool = False, fenced: bool 
         cluster = kafka.described_cluster(CONTROLLERS if controllers else BROKERS, fenced=fenced)
     except Refused as refused:
         if refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE and controllers:
-            refused.advice = "This is the address of a broker: give it as --bootstrap-server."
+            refused.advice = "This is a broker's address. Pass it with --bootstrap-server."
         elif refused.code == ErrorCode.MISMATCHED_ENDPOINT_TYPE:
             refused.message = "The node does not support METADATA"  # Kafka's clients begin with that request
-            refused.advice = "This is the address of a controller. Give a broker's, or use --bootstrap-controller."
+            refused.advice = "This is a controller's address. Specify a broker, or use --bootstrap-controller."
         raise
     if not controllers:
         kafka.remember_cluster(cluster)

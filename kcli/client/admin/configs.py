@@ -104,7 +104,7 @@ def list_config_resources(kafka: Routing, kind: str) -> tuple[str, ...]:
 
     # Version 0 lists only client metrics, without a field for the type.
     if kafka.version_at(ANY, "ListConfigResources") < 1 and kind != "client-metrics":
-        raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The brokers cannot list the {kind}s with settings of their own.")
+        raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The brokers cannot list the {kind}s that have dynamic configs.")
     response: ListConfigResourcesResponse = kafka.request(ListConfigResourcesRequest([KINDS[kind]]))
     response_values.raise_error(response)
     return tuple(sorted(row.resource_name for row in response.config_resources))

@@ -1,6 +1,6 @@
 """Settings that are new in Apache Kafka 4.4, for advice where an older cluster does not know them."""
 
-NEEDED_RELEASE = "Apache Kafka 4.4 or newer is needed for this setting."
+NEEDED_RELEASE = "Apache Kafka 4.4 or newer is needed for this config."
 _OF_GROUPS_AND_BROKERS = (
     "consumer.assignor.offload.enable", "share.assignor.offload.enable", "streams.acceptable.recovery.lag",
     "streams.assignor.offload.enable", "streams.num.warmup.replicas", "streams.rack.aware.assignment.tags",

@@ -27,7 +27,7 @@ def error_of(row: Any) -> Refused | None:
         refused.advice = new_settings.advice_on_refusal(refused.message)
     elif row.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED:
         refused.advice = (
-            "This user or client id has used up its controller_mutation_rate, which dry runs use, too. Try again later."
+            "The controller_mutation_rate quota is exceeded; dry runs also count against it. Try again later."
         )
     return refused
 

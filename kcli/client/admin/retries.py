@@ -90,7 +90,7 @@ class RetryingRequests(BrokerConnections):
         """Tell the user once that changes wait for the client's quota."""
         if not self._quota_reported and any(map(_is_over_quota, results)):
             self._quota_reported = True
-            message = "This client has used up its quota of changes (controller_mutation_rate)."
+            message = "This client has exceeded its controller_mutation_rate quota."
             print_message(f"{message} Waiting for up to {self.call_ms / 1000:g} s.")
 
     def _one_round(

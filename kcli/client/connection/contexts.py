@@ -61,7 +61,7 @@ def chosen_context(name: str | None = None) -> str | None:
     if name is not None:
         return name
     if address and variable:
-        raise Setup(f"{ADDRESS}={address} and {CHOSEN}={variable} each name a cluster", "Unset one of them.")
+        raise Setup(f"{ADDRESS}={address} and {CHOSEN}={variable} both specify a cluster", "Unset one of them.")
     return None if address else variable or load().current
 
 
@@ -74,7 +74,7 @@ def cluster_source(name: str | None = None) -> ClusterSource:
     if context is None:
         address = os.environ.get(ADDRESS)
         return ClusterSource(ADDRESS, address, None) if address else ClusterSource(BY_DEFAULT, DEFAULT_BOOTSTRAP, None)
-    settings = settings_of(load(), context, f", as {CHOSEN} says" if name is None and os.environ.get(CHOSEN) else "")
+    settings = settings_of(load(), context, f" (from {CHOSEN})" if name is None and os.environ.get(CHOSEN) else "")
     bootstrap, config, schema_registry = map(settings.get, SOURCE_KEYS)
     return ClusterSource(f"context '{context}'", bootstrap, config, schema_registry, context)
 
@@ -133,7 +133,7 @@ def load() -> Contexts:
     try:
         return parse_contexts(data)
     except ValueError as error:
-        raise Setup(f"Cannot read {path()}: {error}", "To keep its readable parts: kcli context repair") from error
+        raise Setup(f"Cannot read {path()}: {error}", "To recover its readable parts: kcli context repair") from error
 
 
 def parse_contexts(data: bytes) -> Contexts:
@@ -143,7 +143,7 @@ def parse_contexts(data: bytes) -> Contexts:
     document = _toml(_text(data))
     current, contexts = document.get("current"), document.get("contexts", {})
     if not _are_contexts(contexts):
-        raise ValueError(f"a context has {', '.join(KEYS)}, all texts, and nothing else")
+        raise ValueError(f"a context has {', '.join(KEYS)} as strings, and no other keys")
     if current is not None and current not in contexts:
         raise ValueError(f"the current context '{current}' is not in the file")
     return Contexts(current, contexts)

@@ -33,7 +33,7 @@ def to_kafka_settings(settings: Mapping[str, str]) -> dict[str, str]:
         return translated
     for name in (NAME, PASSWORD):
         if not translated.get(name):
-            raise Setup(f"{name} is not set", f"{NAME} and {PASSWORD} go together, as in librdkafka.")
+            raise Setup(f"{name} is not set", f"{NAME} and {PASSWORD} must be set together, as in librdkafka.")
     translated[JAAS] = (
         f"LoginModule required username={_quoted(translated.pop(NAME))} password={_quoted(translated.pop(PASSWORD))};"
     )

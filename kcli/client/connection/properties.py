@@ -54,7 +54,7 @@ def read(path: str) -> bytes:
     except OSError as error:
         raise _unreadable(path, error) from error
     if len(data) > MAX_BYTES:
-        raise Setup(f"{path} is larger than {MAX_BYTES >> 20} MB", "A settings file has lines like name=value.")
+        raise Setup(f"{path} is larger than {MAX_BYTES >> 20} MB", "A properties file has lines like name=value.")
     return data
 
 
@@ -111,7 +111,7 @@ def advice_on_value(value: str) -> str | None:
     if "#" in value:
         return "A comment needs a line of its own."
     return (
-        "Write one setting on each line, with nothing after its value." if value.strip().endswith((";", ",")) else None
+        "Put each config on its own line, with nothing after its value." if value.strip().endswith((";", ",")) else None
     )
 
 
@@ -166,4 +166,4 @@ def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
 
 
 def _unreadable(path: str, error: OSError) -> Setup:
-    return Setup(f"Cannot read {path or 'the file of settings'}: {error.strerror if path else 'its name is empty'}")
+    return Setup(f"Cannot read {path or 'the properties file'}: {error.strerror if path else 'its name is empty'}")

@@ -62,5 +62,5 @@ def log_in(settings: Mapping[str, str], host: str) -> LogIn:
         raise Setup(f"sasl.mechanism: {mechanism} is not supported", advice)
     for key in PLUGINS:
         if settings.get(key) and not (key == HANDLER and mechanism == oauthbearer.MECHANISM):
-            raise Setup(f"{key} is not supported", "Write name and password into sasl.jaas.config.")
+            raise Setup(f"{key} is not supported", "Put the username and password in sasl.jaas.config.")
     return LogIn(mechanism, login.conversation(mechanism, options, settings, host))

@@ -40,7 +40,7 @@ def connection(
     if address is not None and context is not None:
         source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
         raise Setup(
-            f"--context {context} and {source_of_address} {address} each name a cluster", "Leave one of them out."
+            f"--context {context} and {source_of_address} {address} both specify a cluster", "Use only one of them."
         )
     if address is None:
         source = contexts.cluster_source(context)
@@ -51,9 +51,9 @@ def connection(
             )
         if _logs_in(file) and _logs_in(context_settings):
             if context is None:
-                other = f"{source.description} is of a cluster with another login"
+                other = f"{source.description} has different credentials"
                 raise Setup(
-                    f"{config} has a login and no {BOOTSTRAP}, and {other}",
+                    f"{config} has credentials but no {BOOTSTRAP}, and {other}",
                     "Choose the cluster: --bootstrap-server HOST:PORT, or --context NAME.",
                 )
             context_settings = {name: value for name, value in context_settings.items() if not name.startswith(LOGIN)}

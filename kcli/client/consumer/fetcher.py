@@ -523,7 +523,7 @@ class Fetcher:
         if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._settings.reset in RESETS:
             message = f"Offset {state.next_fetch} of {topic}-{partition} is out of range"
             start = (
-                "first one of the duration" if self._settings.reset == "by_duration" else f"{self._settings.reset} one"
+                "start of the duration" if self._settings.reset == "by_duration" else f"{self._settings.reset} offset"
             )
             self._network.notice(f"{message}; continuing at the {start}")
             state.next_fetch, self._knows_offsets = RESETS[self._settings.reset], False

@@ -47,9 +47,9 @@ def partition_failure(error: int, key: TopicPartition) -> Failure:
 def _not_searchable(key: TopicPartition) -> Failure:
     return Refused(
         ErrorCode.CORRUPT_MESSAGE,
-        f"{key[0]}-{key[1]} cannot be searched by time: one of its batches is damaged, or holds more than its broker "
-        f"decompresses ({MAX_DECOMPRESSED_BYTES} bytes at kcli's).",
-        "Choose the records by their offsets instead.",
+        f"{key[0]}-{key[1]} cannot be searched by time: one of its batches is corrupt, or exceeds the broker's "
+        f"decompression limit ({MAX_DECOMPRESSED_BYTES} bytes in kcli's broker).",
+        "Select records by offset instead.",
     )
 
 

@@ -55,7 +55,7 @@ class LogTruncated(Failure):
 
     def __init__(self, key: TopicPartition, offset: int | None, advice: str | None = None) -> None:
         lost = "records" if offset is None else f"its records from offset {offset} on"
-        super().__init__(f"{key[0]}-{key[1]} has lost {lost}, as after an unclean leader election.", advice)
+        super().__init__(f"{key[0]}-{key[1]} has lost {lost}, possibly in an unclean leader election.", advice)
         self.key, self.offset = key, offset
 
 

@@ -176,7 +176,7 @@ class ProducerSettings(NamedTuple):
         properties, d = TypedSettings(texts), cls()
         if texts.get("transactional.id") is not None and not transactions:
             raise Failure(
-                f"transactional.id={texts['transactional.id']} is not supported: this tool writes no transactions"
+                f"transactional.id={texts['transactional.id']} is not supported: this tool does not use transactions"
             )
         _check_allocation_strategy(texts)
         read = properties.number

@@ -149,7 +149,7 @@ def unknown_settings(
     others = also() if candidates else ()
     unknown = sorted(name for name in candidates if name not in others)
     if len(unknown) > MAX_STRANGERS:
-        message = f"This is not a file of client settings: {len(unknown)} of them are unknown, e.g. {unknown[0]}"
+        message = f"This is not a client properties file: {len(unknown)} of its configs are unknown, e.g. {unknown[0]}"
         raise Setup(message, "Is this the right file?")
     described = [_unknown_setting(name, client_settings) for name in unknown]
     return [

@@ -26,7 +26,7 @@ class ThrottleTime:
             return None
         self._is_reported = True
         wait = in_seconds((until_ms - now_ms) / 1000)
-        return f"A quota throttles this client: the broker at {broker} accepts requests again in {wait}"
+        return f"This client is throttled by a quota: the broker at {broker} accepts requests again in {wait}"
 
     def summary(self, now_ms: float) -> str | None:
         """The message at the end of a run; None if the client was hardly throttled."""

@@ -133,4 +133,4 @@ def _reasons(batch: Batch, result: ProduceResult) -> dict[int, str]:
 
 def _raise_refusal(failed: FailedRecords) -> None:
     reason = next((reason for _, _, reason in failed.records if reason != PARTLY_INVALID), PARTLY_INVALID)
-    raise Refused(failed.error, f"Cannot write to {failed.topic}-{failed.partition}: {reason}")
+    raise Refused(failed.error, f"Cannot produce to {failed.topic}-{failed.partition}: {reason}")

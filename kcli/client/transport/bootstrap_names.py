@@ -34,6 +34,6 @@ def wait_for_names(
             raise Unreachable(
                 f"Failed to resolve bootstrap servers after {timeout_ms}ms. "
                 "Please check your bootstrap.servers configuration and DNS settings.",
-                f"Neither DNS nor /etc/hosts has a name of {connection.named}.",
+                f"No host name in {connection.named} resolves. Check DNS and /etc/hosts.",
             )
         sleep(RETRY_S)

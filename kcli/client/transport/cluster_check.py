@@ -66,7 +66,7 @@ def check_broker(
     if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
         raise WrongBroker(
             f"The broker at {broker} is not broker {expected.node} of the cluster {expected.cluster_id}",
-            f"If this lasts, correct advertised.listeners of broker {expected.node}, or what forwards that address.",
+            f"If this persists, check advertised.listeners of broker {expected.node}, and any proxy or port forward.",
         )
     if response.error_code:
         raise Refused(response.error_code)

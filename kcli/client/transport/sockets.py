@@ -98,7 +98,7 @@ def client_id(settings: Mapping[str, str]) -> str:
     """The name by which brokers know this client. Raises Setup: it is too long for requests."""
     name = settings.get("client.id", "kcli")
     if len(name.encode(errors="replace")) > MAX_STRING_BYTES:
-        raise Setup(f"client.id has {len(name)} characters, and requests have room for {MAX_STRING_BYTES} bytes")
+        raise Setup(f"client.id has {len(name)} characters, but the limit is {MAX_STRING_BYTES} bytes")
     return name
 
 
@@ -115,7 +115,7 @@ def early_end(address: Address, error: OSError, during: str) -> Failure:
         )
     return HungUp(
         f"The broker at {broker} closed the connection during {during}",
-        "Check the port and security.protocol: ZooKeeper rejects Kafka clients, a TLS port those without TLS.",
+        "Check the port and security.protocol: this may be a TLS listener, or ZooKeeper.",
     )
 
 
@@ -124,7 +124,7 @@ def login_advice(settings: Mapping[str, str]) -> str | None:
     protocol = settings.get("security.protocol", "PLAINTEXT").upper()
     if protocol.startswith("SASL"):
         return None
-    return f"This port may need a login: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
+    return f"This port may require SASL: set security.protocol=SASL_{protocol}, sasl.mechanism and sasl.jaas.config."
 
 
 def _log_in(settings: Mapping[str, str], address: Address) -> "LogIn":
@@ -197,7 +197,7 @@ def _connect(
             return connected
     except socket.gaierror as error:
         message = f"No broker answers at {host}:{port}: unknown host"
-        raise Unreachable(message, "Check the name: neither DNS nor /etc/hosts has it.") from error
+        raise Unreachable(message, "Check the host name: it is not in DNS or /etc/hosts.") from error
     except TimeoutError as error:
         last_error = last_error or error
     raise Unreachable(f"No broker answers at {host}:{port}") from last_error
@@ -217,7 +217,7 @@ def _start_tls(connected: "ssl.SSLSocket", address: Address, deadline: Deadline)
     except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError) as error:
         raise HungUp(
             f"The broker at {host}:{port} closed the connection during the TLS handshake",
-            "If this happens each time, check security.protocol: a port without TLS rejects TLS clients.",
+            "If this happens each time, check security.protocol: this listener may not use TLS.",
         ) from error
     except OSError as error:
         openssl_reason = getattr(error, "verify_message", "") or getattr(error, "reason", "")
@@ -284,7 +284,7 @@ def _authenticate(
     except OSError as error:
         raise HungUp(
             f"The broker at {broker} closed the connection during the SASL handshake",
-            "If this happens each time, check security.protocol: a port without SASL rejects SASL clients.",
+            "If this happens each time, check security.protocol: this listener may not use SASL.",
         ) from error
     except (struct.error, Malformed) as error:
         raise Setup(

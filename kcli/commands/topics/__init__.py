@@ -111,7 +111,7 @@ def check_options(given: Given) -> None:
             raise Usage(
                 'Option combination "[[bootstrap-server], [config]]" can\'t be used with option "[alter]" '
                 "(To alter topic configurations, the kafka-configs tool can be used.)",
-                "Type:",
+                "Run:",
                 command=_as_configs(given),
             )
         if given.has("replication-factor") and not given.has("partitions"):

@@ -197,7 +197,7 @@ def test_a_refused_connection_comes_with_advice(tmp_path: Path) -> None:
     assert (out, code) == ("", 1)
     assert err.splitlines() == [
         f"No broker answers at {host}:{port}",
-        "Start one with 'kcli cluster up', or name yours with --bootstrap-server HOST:PORT.",
+        "Start one with 'kcli cluster up', or specify yours with --bootstrap-server HOST:PORT.",
     ]
 
 
@@ -243,7 +243,7 @@ def test_connections_never_reuse_the_descriptor_of_a_closed_stream(tmp_path: Pat
 def test_a_deleted_current_directory_is_reported(tmp_path: Path) -> None:
     result = shell("mkdir gone; cd gone; rmdir ../gone; kcli context set a --command-config x", tmp_path)
     assert (result.stderr.splitlines()[-2:], result.returncode) == (
-        ["The current folder has been removed", "Go to another one: cd"],
+        ["The current directory no longer exists", "Change to another directory: cd"],
         1,
     )
 
@@ -266,7 +266,7 @@ def test_names_that_are_not_utf8_are_shown_as_bytes(tmp_path: Path) -> None:
     for line in ("topics --create --topic $'k\\xf6ln'", "context set $'k\\xf6ln' --bootstrap-server a:1"):
         result = shell(f"kcli {line}", tmp_path, KCLI_BOOTSTRAP_SERVER="localhost:1")
         assert r"'k\xf6ln'" in result.stderr
-        assert "is not text in UTF-8" in result.stderr
+        assert "is not valid UTF-8" in result.stderr
         assert result.returncode == 1
 
 
@@ -291,26 +291,29 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
         ("status --dir x", "Did you mean 'kcli cluster status --dir x'?"),
         ("tpoics --list", "Did you mean 'kcli topics --list'?"),
         ("frobnicate", "Try 'kcli --help'."),
-        ("topics erase orders", "Name an action before it: list, describe, create, alter, delete."),
+        ("topics erase orders", "Specify an action first: list, describe, create, alter, delete."),
         ("topics descibe", "Did you mean describe?"),
         ("acls --list orders", "Did you mean --topic orders?"),
         ("topics --list --broker-list a:1", "--broker-list is --bootstrap-server now."),
         ("topics --list --consumer.config f", "--consumer.config is --command-config now."),
         ("console-consumer --offsets 5", "Did you mean --offset?"),
-        ("get-offsets --offsets 5", "Kafka's tools have removed it"),
-        ("kafka-consumer-offset-checker.sh --group g", "Type: kcli consumer-groups --describe --group GROUP"),
-        ("bin/kafka-preferred-replica-election.sh", "Type: kcli leader-election --election-type preferred"),
-        ("connect-standalone.sh a.properties", "Use that of Apache Kafka"),
-        ("run-class kafka.tools.MirrorMaker", "Use connect-mirror-maker.sh of Apache Kafka"),
-        ("run-class com.example.Tool", "Use kafka-run-class.sh of Apache Kafka."),
-        ("run-class -name a -loggc", "Each tool has a name of its own"),
-        ("kafka-run-class.sh --help", "Each tool has a name of its own"),
-        ("binwindowskafka-topics.bat --list", "Type: kcli topics"),
-        ("zookeeper-server-start.sh zookeeper.properties", "Kafka's nodes need none. Start some: kcli cluster up"),
-        ("producer-perf-test --request-num-acks 1", "It is a client setting now: --command-property acks=all"),
-        ("topics --create --disable-rack-aware", "Racks are used if brokers have them."),
-        ("topics --list --new-consumer", "There is only one kind of consumer now: leave it out."),
-        ("topics --list --zookeeper a:1", "Kafka 4.0 removed ZooKeeper. Name the brokers instead: "),
+        ("get-offsets --offsets 5", "Kafka removed this option"),
+        ("kafka-consumer-offset-checker.sh --group g", "Run: kcli consumer-groups --describe --group GROUP"),
+        ("bin/kafka-preferred-replica-election.sh", "Run: kcli leader-election --election-type preferred"),
+        ("connect-standalone.sh a.properties", "Use Apache Kafka's script"),
+        ("run-class kafka.tools.MirrorMaker", "Use Apache Kafka's connect-mirror-maker.sh"),
+        ("run-class com.example.Tool", "Use Apache Kafka's kafka-run-class.sh."),
+        ("run-class -name a -loggc", "Each tool is also a kcli command"),
+        ("kafka-run-class.sh --help", "Each tool is also a kcli command"),
+        ("binwindowskafka-topics.bat --list", "Run: kcli topics"),
+        (
+            "zookeeper-server-start.sh zookeeper.properties",
+            "KRaft clusters do not need it. To start one: kcli cluster up",
+        ),
+        ("producer-perf-test --request-num-acks 1", "It is now a client config: --command-property acks=all"),
+        ("topics --create --disable-rack-aware", "Racks are always used."),
+        ("topics --list --new-consumer", "There is only one consumer implementation now. Omit the option."),
+        ("topics --list --zookeeper a:1", "Kafka 4.0 removed ZooKeeper. Specify the brokers instead: "),
     ],
 )
 def test_advice_for_old_names_has_the_current_ones(tmp_path: Path, line: str, advice: str) -> None:
@@ -321,7 +324,7 @@ def test_advice_for_old_names_has_the_current_ones(tmp_path: Path, line: str, ad
 
 def test_an_empty_file_name_is_not_a_missing_option(tmp_path: Path) -> None:
     _, err, code = run(["topics", "--list", "--command-config", ""], None, tmp_path)
-    assert (err.splitlines()[0], code) == ("--command-config names no file: its value is empty", 1)
+    assert (err.splitlines()[0], code) == ("--command-config requires a file name, but its value is empty", 1)
 
 
 @pytest.mark.parametrize(
@@ -350,7 +353,7 @@ def test_an_empty_address_is_not_the_default(tmp_path: Path, line: str) -> None:
 @pytest.mark.parametrize("name", ["securty.protocol", "sasl.mechansim", "ssl.trustore.location", "bootstrap.server"])
 def test_a_mistyped_security_setting_prevents_the_connection(tmp_path: Path, name: str) -> None:
     _, err, code = run(["topics", "--list", "--command-property", f"{name}=SSL"], World(), tmp_path)
-    assert err.startswith(f"Unknown setting {name}: ")
+    assert err.startswith(f"Unknown config {name}: ")
     assert code == 1
 
 

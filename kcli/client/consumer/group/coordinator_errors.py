@@ -28,8 +28,8 @@ def explain(group: str, error: int, topology: Topology) -> str:
         count = len(topology.nodes)
         live_brokers = "1 broker is" if count == 1 else f"{count} brokers are"
         return (
-            f"the topic {OFFSETS_TOPIC} does not exist. It is created when the cluster has as many brokers as "
-            f"offsets.topic.replication.factor says (3 unless it is set): {live_brokers} alive"
+            f"the topic {OFFSETS_TOPIC} does not exist. Creating it requires as many brokers as "
+            f"offsets.topic.replication.factor (default: 3), but {live_brokers} alive"
         )
     partition = partition_for(group, len(offsets_topic.leaders))
     if topology.leader(OFFSETS_TOPIC, partition) is None:

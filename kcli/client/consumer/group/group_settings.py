@@ -85,6 +85,6 @@ def _assignors(classes: str | None) -> tuple[str, ...]:
     names = [name.strip().removeprefix(PACKAGE) for name in classes.split(",")]
     assignors = tuple(ASSIGNORS[name] for name in names if name in ASSIGNORS)
     if not assignors:
-        advice = f"This client has {', '.join(ASSIGNORS)}."
+        advice = f"Supported assignors: {', '.join(ASSIGNORS)}."
         raise Failure(f"partition.assignment.strategy={classes} is not supported", advice)
     return assignors

@@ -58,4 +58,4 @@ class PeriodicTransactions:
                 self._transactional.abort()
         except Failure as failure:
             return f"The open transaction could not be aborted: {failure.message}"
-        return "The open transaction was aborted: nothing of it will be read as committed."
+        return "The open transaction was aborted: read_committed consumers will not see its records."

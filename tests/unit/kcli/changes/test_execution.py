@@ -175,7 +175,7 @@ def test_a_yes_does_not_cover_a_value_that_was_not_shown(session, monkeypatch):
     session.kcli(SET_RETENTION)
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("set t retention.ms=99")))
     _, err, code = session.kcli("undo")
-    assert ("Somebody else has changed retention.ms while the question waited" in err, code) == (True, 1)
+    assert ("Somebody else has changed retention.ms while the prompt was open" in err, code) == (True, 1)
     assert session.retention == "99"
 
 
@@ -183,7 +183,7 @@ def test_the_name_of_a_protected_context_does_not_cover_a_replaced_topic(session
     session.kcli("context set prod --bootstrap-server kafka-1:9093 --protected")
     monkeypatch.setattr("sys.stdin", SlowUser("prod\n", session.replace_topic))
     _, err, code = session.kcli("topics delete t --context prod")
-    assert ("Topic 't' was deleted or replaced while the question waited" in err, code) == (True, 1)
+    assert ("Topic 't' was deleted or replaced while the prompt was open" in err, code) == (True, 1)
 
 
 def test_a_yes_for_an_empty_topic_does_not_cover_later_records(session, monkeypatch):

@@ -76,7 +76,7 @@ def test_a_user_without_any_folder_is_warned_and_not_stopped(tmp_path: Path, mon
     monkeypatch.setenv("HOME", "")
     monkeypatch.delenv("XDG_STATE_HOME")
     assert FEATURES.add("c", "upgrade", former={}) is None
-    assert capsys.readouterr().err.startswith("The journal cannot be written. There is no home folder")
+    assert capsys.readouterr().err.startswith("The journal cannot be written. There is no home directory")
 
 
 def test_a_caller_gets_a_receipt_for_each_entry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

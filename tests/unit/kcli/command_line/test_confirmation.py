@@ -78,7 +78,7 @@ def test_a_topic_that_was_replaced_while_the_question_waited_is_left_alone(line,
 
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", replace_topic))
     _, err, code = run(line.split(), world, tmp_path)
-    assert "Topic 't' was deleted or replaced while the question waited\nNothing was changed." in err
+    assert "Topic 't' was deleted or replaced while the prompt was open\nNothing was changed." in err
     assert code == 1
     assert [call for call in world.asked if not call.startswith(("describe", "list"))] == []
 
@@ -88,7 +88,7 @@ def test_a_group_that_has_read_on_while_the_question_waited_is_left_alone(line, 
     later = {("t", 0): CommittedOffset(8)}
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: world.committed["app"].update(later)))
     _, err, code = run(line.split(), world, tmp_path)
-    assert re.search("Somebody else has changed the offsets? of group app .*while the question waited", err)
+    assert re.search("Somebody else has changed the offsets? of group app .*while the prompt was open", err)
     assert (code, world.committed["app"]) == (1, later)
 
 
@@ -96,5 +96,5 @@ def test_an_undo_keeps_a_topic_that_has_replaced_the_created_one(world, tmp_path
     run(["topics", "--create", "--topic", "new"], world, tmp_path)
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: world.add("new", world.topics["new"].partitions)))
     _, err, code = run(["topics", "undo"], world, tmp_path)
-    assert "Topic 'new' was deleted or replaced while the question waited" in err
+    assert "Topic 'new' was deleted or replaced while the prompt was open" in err
     assert (code, "new" in world.topics) == (1, True)

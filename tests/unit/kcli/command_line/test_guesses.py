@@ -91,7 +91,10 @@ def test_a_line_that_had_a_meaning_keeps_it(line, values):
         ("topics purge orders", "To delete all records: kcli delete-records TOPIC --before latest"),
         ("find 4711", "To search: kcli consume TOPIC --grep TEXT --until latest"),
         ("consume orders --latest", "For the latest records: --newest N"),
-        ("produce orders -l lines.txt", "For a record for each line: < FILE. For one record: --file FILE."),
+        (
+            "produce orders -l lines.txt",
+            "For one record per line: < FILE. For the whole file as one record: --file FILE.",
+        ),
         (
             "produce orders hello world",
             "'orders' is the value of --topic, which takes only one. To send a record: --value 'hello world'",

@@ -101,9 +101,9 @@ def test_options_are_parsed_like_jopt_simple(line: list[str], name: str, expecte
         (["-z"], "z is not a recognized option"),
         (["--text"], "Option text requires an argument"),
         (["--number", "1", "--flag"], 'Option "[flag]" can\'t be used with option "[number]"'),
-        (["stray"], "'stray' is not understood here"),
-        (["--", "--flag"], "'--flag' is not understood here"),
-        (["-"], "'-' is not understood here"),
+        (["stray"], "'stray' is not a valid argument here"),
+        (["--", "--flag"], "'--flag' is not a valid argument here"),
+        (["-"], "'-' is not a valid argument here"),
         (["--stop-it"], "Command must include exactly one action: --go or --stop-it"),
     ],
 )

@@ -197,7 +197,7 @@ def test_the_guard_lets_no_dry_run_change_a_cluster(kcli, node):
     result = kcli(f"avro-console-producer --topic registered --property value.schema='{SCHEMA}' --dry-run")
     assert (result.code, result.err.splitlines()[-2:]) == (
         1,
-        ["This dry run cannot go on without changing the cluster", "Nothing was changed."],
+        ["This dry run cannot continue without changing the cluster", "Nothing was changed."],
     )
     assert contents(node) == before
 

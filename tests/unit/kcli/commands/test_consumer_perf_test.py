@@ -146,4 +146,4 @@ def test_invalid_options_are_reported_in_two_lines(kcli: Kcli, options: str, mes
 def test_a_setting_without_its_option_is_ignored_as_by_kafkas_tool(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(10))
     _, err, code = perf(kcli, "--topic t --num-records 10 fetch.min.bytes=1")
-    assert (err, code) == ("'fetch.min.bytes=1' is ignored. A client setting needs --command-property before it.\n", 0)
+    assert (err, code) == ("'fetch.min.bytes=1' is ignored. Pass client configs with --command-property.\n", 0)

@@ -177,7 +177,7 @@ def test_json(kcli: Kcli) -> None:
 
 def test_unknown_settings_are_reported(kcli: Kcli) -> None:
     _, err, code = perf(kcli, "--num-records 5 --command-property foo=1 linger.ms=0")
-    assert (err, code) == ("The client does not know the setting 'foo'; it is ignored\n", 0)
+    assert (err, code) == ("Ignoring unknown client config 'foo'\n", 0)
 
 
 @pytest.mark.parametrize(

@@ -215,7 +215,7 @@ def test_arguments_can_come_from_a_file(work: Path) -> None:
         ("format --no-such -t x", "unrecognized arguments: '--no-such'"),
         ("format -c node.properties -t", "argument --cluster-id/-t: expected one argument"),
         ("fromat", "invalid choice: 'fromat' (choose from 'info', 'format', "),
-        ("format -c node.properties -t x word", "'word' is not understood here"),
+        ("format -c node.properties -t x word", "'word' is not a valid argument here"),
         ("format -I a -N", "argument --no-initial-controllers/-N: not allowed with argument --initial-controllers/-I"),
     ],
 )

@@ -44,4 +44,4 @@ def test_a_home_that_somebody_else_laid_there_is_refused(alone: Path, monkeypatc
     (alone / f"kcli-{os.getuid()}").symlink_to(alone / "ann")
     with pytest.raises(Setup, match="belongs to another user") as caught:
         user_folders.state_folder()
-    assert caught.value.advice == "Name a folder of yours: export XDG_STATE_HOME=/path/to/folder"
+    assert caught.value.advice == "Specify a writable directory: export XDG_STATE_HOME=/path/to/directory"

@@ -94,5 +94,5 @@ def test_forms_that_people_write(ends: str) -> None:
 
 def test_what_cannot_be_changed_is_reported() -> None:
     text = "hosts:\n  a: &a {id: 1}\n  b: *a\n"
-    with pytest.raises(Failure, match="in a way that kcli cannot change"):
+    with pytest.raises(Failure, match="uses YAML syntax that kcli cannot edit"):
         apply_values(text, {"hosts": {"a": {"id": 1}, "b": {"id": 2}}}, "it")

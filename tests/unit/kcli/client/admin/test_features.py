@@ -53,7 +53,7 @@ def test_a_cluster_with_an_old_metadata_version_gets_advice_on_how_to_raise_it()
 @pytest.mark.parametrize(
     ("setting", "advice"),
     [
-        ("remote.copy.lag.ms", "Apache Kafka 4.4 or newer is needed for this setting."),
+        ("remote.copy.lag.ms", "Apache Kafka 4.4 or newer is needed for this config."),
         ("errors.deadletterqueue.topic.name", None),  # it is new, but a setting of groups
     ],
 )

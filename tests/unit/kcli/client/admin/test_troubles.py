@@ -42,7 +42,7 @@ def test_an_unknown_host_is_reported() -> None:
     kafka = admin_client.connect(Connection((("no-such-host.invalid", 1),), {}))
     with pytest.raises(Unreachable, match="unknown host") as unreachable:
         kafka.list_topics()
-    assert unreachable.value.advice == "Check the name: neither DNS nor /etc/hosts has it."
+    assert unreachable.value.advice == "Check the host name: it is not in DNS or /etc/hosts."
 
 
 def test_the_next_address_is_tried() -> None:
@@ -258,7 +258,7 @@ def test_kafka_python_is_whole_after_it_was_loaded_in_part() -> None:
 def test_a_port_that_hangs_up_after_the_versions_may_need_a_login() -> None:
     with ScriptedBroker({"Metadata": HANG_UP}) as broker, admin(broker) as kafka, pytest.raises(Unreachable) as raised:
         kafka.list_topics()
-    assert raised.value.advice.startswith("This port may need a login: set security.protocol=SASL_PLAINTEXT,")
+    assert raised.value.advice.startswith("This port may require SASL: set security.protocol=SASL_PLAINTEXT,")
 
 
 @pytest.mark.parametrize(
@@ -266,7 +266,7 @@ def test_a_port_that_hangs_up_after_the_versions_may_need_a_login() -> None:
     [
         ("security.protocol", '"SASL_SSL"', "Write values without quotes."),
         ("security.protocol", "SSL # for production", "A comment needs a line of its own."),
-        ("request.timeout.ms", "5000;", "Write one setting on each line, with nothing after its value."),
+        ("request.timeout.ms", "5000;", "Put each config on its own line, with nothing after its value."),
     ],
 )
 def test_a_value_in_the_syntax_of_another_format_is_explained(name: str, value: str, advice: str) -> None:
@@ -283,7 +283,7 @@ def test_a_change_over_the_quota_waits_and_says_so_unless_it_is_to_fail(capsys) 
 
     with ScriptedBroker({"DeleteTopics": delete}) as broker, admin(broker) as kafka:
         assert kafka.delete_topics(["a"]) == {"a": None}
-        assert "(controller_mutation_rate). Waiting for up to " in capsys.readouterr().err
+        assert "controller_mutation_rate quota. Waiting for up to " in capsys.readouterr().err
         kafka.fail_over_quota()
         assert kafka.delete_topics(["a"])["a"].name == "THROTTLING_QUOTA_EXCEEDED"
 

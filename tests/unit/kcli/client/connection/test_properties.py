@@ -18,7 +18,7 @@ def test_the_last_of_a_key_counts(tmp_path: Path) -> None:
 def test_a_file_that_cannot_be_read_is_reported(tmp_path: Path) -> None:
     with pytest.raises(Setup, match=r"Cannot read .*absent: No such file or directory"):
         properties.load(str(tmp_path / "absent"))
-    with pytest.raises(Setup, match="Cannot read the file of settings: its name is empty"):
+    with pytest.raises(Setup, match="Cannot read the properties file: its name is empty"):
         properties.load("")
 
 

@@ -68,7 +68,7 @@ def test_a_shell_may_have_a_context_of_its_own(home: Home) -> None:
     home.variables(KCLI_CONTEXT="dev")
     assert home.where() == ("dev:1", "nobody")
     home.variables(KCLI_BOOTSTRAP_SERVER="variable:1")
-    with pytest.raises(Setup, match="KCLI_BOOTSTRAP_SERVER=variable:1 and KCLI_CONTEXT=dev each name a cluster"):
+    with pytest.raises(Setup, match="KCLI_BOOTSTRAP_SERVER=variable:1 and KCLI_CONTEXT=dev both specify a cluster"):
         home.where()
 
 
@@ -80,7 +80,9 @@ def test_a_place_is_where_calls_lead_to_or_not(home: Home) -> None:
 
 def test_a_login_goes_to_no_cluster_that_has_another(home: Home) -> None:
     other = home.file("other", f"{LOGIN}other")
-    with pytest.raises(Setup, match=r"has a login and no bootstrap.servers, and context 'prod' is of a cluster with"):
+    with pytest.raises(
+        Setup, match=r"has credentials but no bootstrap.servers, and context 'prod' has different credentials"
+    ):
         home.where(None, other)
     assert home.where(None, other, context="prod") == ("prod:1", "other")
 
@@ -104,7 +106,7 @@ def test_settings_beside_a_context_keep_its_login(home: Home) -> None:
 
 def test_two_names_of_a_cluster_are_refused(home: Home) -> None:
     for asked in (("typed:1", None), (None, home.file("a", "bootstrap.servers=typed:1"))):
-        with pytest.raises(Setup, match=r"--context prod and .* typed:1 each name a cluster"):
+        with pytest.raises(Setup, match=r"--context prod and .* typed:1 both specify a cluster"):
             home.where(*asked, context="prod")
 
 
@@ -113,7 +115,7 @@ def test_a_context_that_is_not_there_is_no_default(home: Home) -> None:
         home.where(context="prd")
     assert caught.value.advice == "Did you mean prod?"
     home.variables(KCLI_CONTEXT="tset")
-    with pytest.raises(Setup, match="There is no context 'tset', as KCLI_CONTEXT says"):
+    with pytest.raises(Setup, match="There is no context 'tset' \\(from KCLI_CONTEXT\\)"):
         home.where()
 
 

@@ -128,7 +128,7 @@ def test_an_offset_that_is_gone_is_reset(reset: str, expected: int) -> None:
         cluster.log_start[T0] = 20
         consumer.fetcher.assign({T0: 3})
         assert consumer.until(T0, 50) == values[expected:]
-        assert consumer.notices == [f"Offset 3 of t-0 is out of range; continuing at the {reset} one"]
+        assert consumer.notices == [f"Offset 3 of t-0 is out of range; continuing at the {reset} offset"]
 
 
 @pytest.mark.parametrize("start", [BY_DURATION, 999])

@@ -32,7 +32,7 @@ def test_reading_continues_at_the_first_lost_offset() -> None:
         cluster.elect_unclean(T0, 20, [batch(NEW)])
         assert consumer.until(T0, 60) == NEW
         assert consumer.notices == [
-            "t-0 has lost its records from offset 20 on, as after an unclean leader election. "
+            "t-0 has lost its records from offset 20 on, possibly in an unclean leader election. "
             "Reading of t-0 continues at offset 20."
         ]
 

@@ -71,7 +71,7 @@ def test_one_wrong_letter_in_a_decisive_name_never_goes_by() -> None:
 
 
 def test_a_file_of_something_else_is_refused_at_once() -> None:
-    with pytest.raises(Setup, match=r"100000 of them are unknown, e.g. word.0"):
+    with pytest.raises(Setup, match=r"100000 of its configs are unknown, e.g. word.0"):
         known_settings.unknown_settings(f"word.{number}" for number in range(100_000))
 
 

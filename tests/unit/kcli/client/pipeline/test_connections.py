@@ -115,7 +115,7 @@ def test_who_hangs_up_at_the_first_contact_is_tried_again() -> None:
         assert client.connection_count == 1
     assert notices == [
         f"The broker at {cluster.bootstrap} closed the connection during ApiVersions; trying again\n"
-        "Check the port and security.protocol: ZooKeeper rejects Kafka clients, a TLS port those without TLS."
+        "Check the port and security.protocol: this may be a TLS listener, or ZooKeeper."
     ]
 
 
@@ -128,7 +128,7 @@ def test_a_port_that_hangs_up_at_the_first_request_may_need_a_login() -> None:
             consumer_network.keep_metadata_of(None)
             while len(notices) < 3:
                 consumer_network.poll(10)
-    assert [notice.startswith("This port may need a login") for notice in notices[:3]] == [False, True, False]
+    assert [notice.startswith("This port may require SASL") for notice in notices[:3]] == [False, True, False]
 
 
 def test_who_hangs_up_is_passed_over_for_the_next_address() -> None:

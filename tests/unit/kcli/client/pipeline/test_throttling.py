@@ -16,7 +16,7 @@ def test_waits_for_several_brokers_count_once() -> None:
 def test_what_is_left_of_a_wait_at_the_end_is_not_counted() -> None:
     held_up = ThrottleTime(0)
     notice = held_up.add_wait(1_000, 61_000, "a:1")
-    assert notice == "A quota throttles this client: the broker at a:1 accepts requests again in 60 s"
+    assert notice == "This client is throttled by a quota: the broker at a:1 accepts requests again in 60 s"
     assert held_up.add_wait(2_000, 90_000, "b:1") is None  # once is enough
     assert held_up.summary(1_500) is None
     assert (held_up.summary(12_000) or "").endswith("for 11 s of 12 s")

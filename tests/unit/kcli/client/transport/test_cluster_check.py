@@ -36,7 +36,7 @@ def test_a_producer_returns_to_its_bootstrap_servers_and_writes_nothing_to_anoth
     assert (cluster.values(), other.produce_requests) == ([b"a"], 0)
     assert producer.notices == [
         f"The broker at {other.bootstrap} is not broker 1 of the cluster c; trying again",
-        "If this lasts, correct advertised.listeners of broker 1, or what forwards that address.",
+        "If this persists, check advertised.listeners of broker 1, and any proxy or port forward.",
     ]
 
 

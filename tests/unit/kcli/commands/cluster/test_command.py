@@ -138,7 +138,7 @@ def test_all_commands_from_up_to_wipe(user: User) -> None:
 
 
 def test_if_no_broker_answers_commands_suggest_the_address_of_the_local_cluster(user: User) -> None:
-    start = "Start one with 'kcli cluster up', or name yours with --bootstrap-server HOST:PORT."
+    start = "Start one with 'kcli cluster up', or specify yours with --bootstrap-server HOST:PORT."
     assert user.advice_of("topics", "--list") == [start]
     user.up()
     here = f"Your local cluster listens at localhost:{user.port}: export KCLI_BOOTSTRAP_SERVER=localhost:{user.port}"

@@ -116,5 +116,5 @@ def test_brokers_without_share_groups_are_reported_immediately(
         there.append(MetadataResponseBroker(node_id=0, host=host, port=port))
         line = ["console-share-consumer", "--topic", "t", "--bootstrap-server", f"{host}:{port}"]
         _, _, code = run(line, None, tmp_path)
-    message = ["This cluster has no share groups: its brokers do not know them.", "Apache Kafka 4.2 and newer do."]
+    message = ["This cluster does not support share groups.", "They require Apache Kafka 4.2 or later."]
     assert (capfd.readouterr().err.splitlines(), code) == ([*message, "Processed a total of 0 messages"], 1)

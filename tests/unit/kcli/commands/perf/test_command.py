@@ -114,7 +114,7 @@ def test_a_sweep_runs_every_combination(kcli: Kcli) -> None:
 )
 def test_unknown_settings_are_reported(kcli: Kcli, line: str) -> None:
     _, err, code = kcli(f"{line} --topic t --num-records 3 --command-property linger.ms=0 --command-property foo=1")
-    assert (err, code) == ("The client does not know the setting 'foo'; it is ignored\n", 0)
+    assert (err, code) == ("Ignoring unknown client config 'foo'\n", 0)
 
 
 def test_a_mixed_run_reads_the_records_it_writes(kcli: Kcli) -> None:

@@ -144,7 +144,7 @@ def test_delete(schemas):
     schemas("register old v2.avsc")
     _, err, code = schemas("delete old")
     assert (err.splitlines()[::2], code) == (
-        ["This deletes versions 1-2 of old at URL.", "Nothing was changed. To do it, add --yes."],
+        ["This deletes versions 1-2 of old at URL.", "Nothing was changed. To confirm, add --yes."],
         1,
     )
     assert schemas("delete old --version latest --yes") == ("Deleted version 2 of old.\n", "", 0)

@@ -41,8 +41,8 @@ def topology(*leaders: int) -> Topology:
     [
         (
             (),
-            "the topic __consumer_offsets does not exist. It is created when the cluster has as many brokers as "
-            "offsets.topic.replication.factor says (3 unless it is set): 1 broker is alive",
+            "the topic __consumer_offsets does not exist. Creating it requires as many brokers as "
+            "offsets.topic.replication.factor (default: 3), but 1 broker is alive",
         ),
         ((1, -1), "__consumer_offsets-1, which stores this group, has no leader"),
         ((-1, 1), "The coordinator is not available."),

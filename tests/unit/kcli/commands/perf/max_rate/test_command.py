@@ -85,7 +85,7 @@ def test_a_given_topic_keeps_its_records(broker: Node) -> None:
         1,
         [
             "Topic kept-by-perf-max has retention.bytes, so new records can push out those that it holds.",
-            "Nothing was changed. To do it, add --yes.",
+            "Nothing was changed. To confirm, add --yes.",
         ],
     )
 
