@@ -61,7 +61,7 @@ def parse(text: str | bytes) -> list[Property]:
     rows: list[Property] = []
     for line, logical in _logical_lines(text):
         if len(rows) == MAX_PROPERTIES:
-            raise BadProperties(line, f"There are more than {MAX_PROPERTIES} settings.")
+            raise BadProperties(line, f"The file has more than {MAX_PROPERTIES} properties.")
         read_as = None
         if is_open and not logical.isascii():
             logical, read_as = _reading(logical)
@@ -91,7 +91,7 @@ def encoding_note(properties: Iterable[Property], path: str) -> str | None:
         return None
     others = f" (and {len(more) - 1} more)" if more[1:] else ""
     as_kafka = ", and as Latin-1 by Kafka's own tools" if first.read_as == "UTF-8" else ", as Kafka does"
-    advice = r"Letters written as \uXXXX are the same to all"
+    advice = "Characters escaped as \\uXXXX are read the same way everywhere"
     return f"{path}:{first.line}: {first.name}{others} is read as {first.read_as}{as_kafka}. {advice}."
 
 
@@ -119,7 +119,7 @@ def _decoded(data: bytes) -> tuple[str, bool]:
     if len(data) % 2 == 0 and 0 in data[:2] and any(data[:2]):  # UTF-16 without its mark: every other byte is zero
         return _decoded((codecs.BOM_UTF16_LE if data[1] == 0 else codecs.BOM_UTF16_BE) + data)
     if 0 in data:
-        raise BadProperties(data[: data.index(0)].count(b"\n") + 1, "There is a zero byte, so it is not a text file.")
+        raise BadProperties(data[: data.index(0)].count(b"\n") + 1, "It contains a NUL byte, so it is not a text file.")
     return data.decode("latin-1"), True
 
 

@@ -37,7 +37,10 @@ class AvroTypes:
     def invalid_namespaces(self) -> Iterator[str]:
         for namespace in dict.fromkeys(name.removeprefix(NO_NAMESPACE).rpartition(".")[0] for name in self.named):
             if namespace and not all(map(_NAMESPACE_PART.fullmatch, namespace.split("."))):
-                yield f"Invalid namespace {namespace}: its parts consist of letters, digits and _, with no digit first"
+                yield (
+                    f"Invalid namespace {namespace}: each part must consist of letters, digits and _, and must not "
+                    "begin with a digit"
+                )
 
     def invalid_defaults(self) -> Iterator[str]:
         """Java fails on such a default when it reads a record that lacks the field."""
@@ -80,7 +83,7 @@ def changed_meanings(old: AvroTypes, new: AvroTypes) -> Iterator[str]:
             if old_meaning and new_meaning and old_meaning != new_meaning:
                 yield (
                     f"{f'The field {path}' if path else 'The schema'} changes from {old_meaning} to {new_meaning}. "
-                    "Avro converts nothing: records that were written with one are read as other values with the other"
+                    "Avro does not convert between them, so existing records would be read with wrong values"
                 )
             elif "fields" not in new_type:
                 for children in zip(_children(old_type), _children(new_type), strict=False):

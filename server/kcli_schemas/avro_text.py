@@ -268,7 +268,9 @@ def _text(attributes: Attributes, name: str, owner: str) -> str:
 
 def _checked_name(name: object) -> str:
     if not isinstance(name, str) or not _NAME.fullmatch(name):
-        raise InvalidSchema(f"{name!r} is not a name: it consists of letters, digits and _, and begins with no digit")
+        raise InvalidSchema(
+            f"{name!r} is not a valid name: it must consist of letters, digits and _, and must not begin with a digit"
+        )
     return name
 
 

@@ -173,7 +173,7 @@ def _run_protoc(
             command, cwd=scratch, stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT_S, check=False
         )
     except subprocess.TimeoutExpired as error:
-        raise InvalidSchema(f"the Protobuf compiler has not finished within {TIMEOUT_S} s") from error
+        raise InvalidSchema(f"the Protobuf compiler did not finish within {TIMEOUT_S} s") from error
     if run.returncode:
         raise InvalidSchema(_first_error(run.stderr.decode(errors="replace").replace(f"{sources}/", ""), name))
     return list(FileDescriptorSet.FromString(result.read_bytes()).file)
@@ -196,7 +196,7 @@ def _built_in_folders() -> list[str]:
 
 def _first_error(output: str, name: str) -> str:
     errors = (line for line in output.splitlines() if line.strip() and not _NOT_AN_ERROR.search(line))
-    error = next(errors, "the Protobuf compiler has failed without a message")
+    error = next(errors, "the Protobuf compiler failed without a message")
     if missing := re.fullmatch(r"(.+): File not found\.", error):
         return f"the import {missing[1]} was not found"
     return re.sub(rf"^{re.escape(name)}:(\d+):(\d+):", r"line \1, column \2:", error).removeprefix(f"{name}: ")

@@ -28,7 +28,7 @@ def choose(context: ssl.SSLContext, text: str) -> None:
         context.set_ciphersuites(":".join(name for name in names if name in tls_1_3))
     elif tls_1_3 != OF_TLS_1_3:
         raise SecurityError(
-            f"{SETTING} has some of the cipher suites of TLS 1.3, but this Python can only enable all of them or none",
+            f"{SETTING} lists only some TLS 1.3 cipher suites, but this Python can only enable all of them or none",
             f"List all: {','.join(sorted(OF_TLS_1_3))}; or none.",
         )
     if not tls_1_2:

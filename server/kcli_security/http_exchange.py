@@ -100,7 +100,7 @@ def _connection(connection_class: Any, deadline: float, *args: Any, **kwargs: An
 
 def _connect(deadline: float, address: tuple[str, int], *_: object) -> socket.socket:
     """Try each address of a host, all within the deadline."""
-    failure: OSError = OSError("the name of the host has no address")
+    failure: OSError = OSError("the host name does not resolve")
     for family, kind, protocol, _name, place in socket.getaddrinfo(*address, type=socket.SOCK_STREAM):
         connection = socket.socket(family, kind, protocol)
         try:

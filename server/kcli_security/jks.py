@@ -55,7 +55,7 @@ def read(data: bytes, password: str | None) -> Store:
     try:
         return _entries(body)
     except (struct.error, IndexError) as error:
-        raise Damaged("it ends too early") from error
+        raise Damaged("the file is truncated") from error
 
 
 def private_key(key: Key, password: str) -> bytes:
@@ -71,7 +71,7 @@ def private_key(key: Key, password: str) -> bytes:
     except (IndexError, ValueError) as error:
         if isinstance(error, WrongPassword):
             raise
-        raise Damaged("a key in it is damaged") from error
+        raise Damaged("it contains a corrupt key") from error
     raise Damaged("a key is protected by an unknown algorithm")
 
 

@@ -31,7 +31,8 @@ def service(settings: Mapping[str, str], options: Mapping[str, str]) -> str:
     name = settings.get("sasl.kerberos.service.name") or options.get("serviceName")
     if not name:
         raise SecurityError(
-            "sasl.kerberos.service.name is not set", "It is the first part of the brokers' principals: kafka."
+            "sasl.kerberos.service.name is not set",
+            "Set it to the first part of the brokers' principals, usually kafka.",
         )
     return name
 
@@ -63,7 +64,7 @@ def _client(gssapi: Any, service_name: str, host: str, options: Mapping[str, str
             challenge = yield context.step(challenge) or b""
         offer = context.unwrap(challenge).message
         if len(offer) != 4 or not offer[0] & AUTHENTICATION_ONLY[0]:
-            raise SecurityError(f"The broker at {host} requires encryption by Kerberos, which Kafka does not support")
+            raise SecurityError(f"The broker at {host} requires Kerberos encryption, which Kafka does not support")
         yield context.wrap(AUTHENTICATION_ONLY, False).message
     except gssapi.exceptions.GSSError as error:
         raise SecurityError(
@@ -96,7 +97,7 @@ class Server:
             self._context = self._gssapi.SecurityContext(creds=key, usage="accept")
         except self._gssapi.exceptions.GSSError as error:
             raise SecurityError(
-                f"Kerberos: {_message(error)}", f"Check that {key_file} has the key of {principal}."
+                f"Kerberos: {_message(error)}", f"Check that the keytab {key_file} contains the key of {principal}."
             ) from error
         self._has_offered = False
 
@@ -115,9 +116,9 @@ class Server:
             raise LoginRefused(f"Kerberos: {_message(error)}") from error
         principal = str(self._context.initiator_name)
         if chosen[:1] != AUTHENTICATION_ONLY[:1]:
-            raise LoginRefused(f"{principal} requires encryption by Kerberos")
+            raise LoginRefused(f"{principal} requires Kerberos encryption")
         if chosen[4:].decode(errors="replace") not in ("", principal):
-            raise LoginRefused(f"{principal} wants to act as another user")
+            raise LoginRefused(f"{principal} requested the authorization id of another user")
         return b"", principal
 
 

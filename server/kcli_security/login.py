@@ -28,7 +28,7 @@ def conversation(mechanism: str, options: Mapping[str, str], settings: Mapping[s
     if "username" not in options or "password" not in options:
         raise SecurityError(
             "sasl.jaas.config has no username and password",
-            'Write e.g. sasl.jaas.config=...ScramLoginModule required username="ann" password="secret";',
+            'For example: sasl.jaas.config=...ScramLoginModule required username="ann" password="secret";',
         )
     user, password = options["username"], options["password"]
     if mechanism == "PLAIN":

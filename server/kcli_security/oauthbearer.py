@@ -31,12 +31,12 @@ def client(token: str, extensions: Mapping[str, str]) -> Conversation:
     for name, value in extensions.items():
         if name == "auth" or not _NAME.fullmatch(name) or not _VALUE.fullmatch(value):
             raise SecurityError(
-                f"The SASL extension {name} is invalid", "Names are letters, values are printable ASCII."
+                f"The SASL extension {name} is invalid", "Names must consist of letters, and values of printable ASCII."
             )
     if not _TOKEN.fullmatch(token):
         raise SecurityError(
             "The bearer token is not valid for Kafka",
-            "It may have letters, digits and -_~+/. with = only at its end. Check it for blanks and quotes.",
+            "It may contain only letters, digits, -_~+/. and trailing =. Check it for spaces and quotes.",
         )
     parts = [f"auth=Bearer {token}", *(f"{name}={value}" for name, value in extensions.items())]
     refused = yield b"n,," + END + b"".join(part.encode() + END for part in parts) + END
@@ -53,7 +53,7 @@ def parse_credentials(message: bytes) -> BearerCredentials:
         _NAME.fullmatch(name) and _VALUE.fullmatch(values[name]) for name in values
     )
     if identity_match is None or not is_valid:
-        raise LoginRefused("its first message is not one of OAUTHBEARER")
+        raise LoginRefused("its first message is not a valid OAUTHBEARER message")
     auth = _AUTH.fullmatch(values.get("auth", ""))
     if auth is None:
         raise LoginRefused("its first message has no bearer token")

@@ -82,7 +82,7 @@ def _server_first(message: bytes, client_nonce: str) -> tuple[str, bytes, int]:
     except (ValueError, KeyError) as error:  # UnicodeDecodeError and binascii.Error are ValueErrors
         raise SecurityError("The broker's SCRAM response is invalid") from error
     if not nonce.startswith(client_nonce) or nonce == client_nonce:
-        raise SecurityError("The broker's SCRAM response is for another log-in")
+        raise SecurityError("The broker's SCRAM response belongs to another authentication exchange")
     if not (
         iterations.isdecimal() and len(iterations) < 10 and MIN_ITERATIONS <= int(iterations) <= MAX_CLIENT_ITERATIONS
     ):
@@ -119,15 +119,18 @@ class Challenge:
             claimed = b""
         client_key = _xor(claimed, signature) if len(claimed) == len(signature) else b""
         if not hmac.compare_digest(hashlib.new(self._algorithm, client_key).digest(), self.credential.stored_key):
-            raise LoginRefused(f"wrong name or password of {self.user!r}")
+            raise LoginRefused(f"wrong username or password for {self.user!r}")
         if parts.get("r") == self._client_nonce + self._nonce:
             raise LoginRefused(
-                f"the password of {self.user!r} is right, but its client repeats its nonce, as librdkafka before 2.6.1 "
-                "does: update the client"
+                f"the password of {self.user!r} is correct, but the client repeats its nonce, as librdkafka before "
+                "2.6.1 does: upgrade the client"
             )
         header = base64.b64encode(self._header.encode()).decode()
         if parts.get("c") != header or parts.get("r") != self._nonce:
-            raise LoginRefused(f"the password of {self.user!r} is right, but its last message is for another log-in")
+            raise LoginRefused(
+                f"the password of {self.user!r} is correct, but the final message belongs to another authentication "
+                "exchange"
+            )
         return b"v=" + base64.b64encode(_mac(self._algorithm, self.credential.server_key, signed))
 
 
@@ -142,7 +145,7 @@ def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Creden
     if flag != "n" or not parts.get("n") or not parts.get("r") or "m" in parts:
         raise LoginRefused("its first message is not SCRAM without channel binding")
     if authzid not in ("", f"a={parts['n']}"):
-        raise LoginRefused("it logs in as one user and wants to act as another", OTHER_IDENTITY)
+        raise LoginRefused("its authorization id differs from its username", OTHER_IDENTITY)
     user, token = parts["n"].replace("=2C", ",").replace("=3D", "="), parts.get("tokenauth") == "true"
     credential, full_nonce = find(user, token), parts["r"] + nonce
     answer = f"r={full_nonce},s={base64.b64encode(credential.salt).decode()},i={credential.iterations}"

@@ -45,7 +45,7 @@ def trusted_certificates(path: str, password: str | None) -> str:
             raise _unknown_format(path)
     if not text:
         raise SecurityError(
-            f"{path} has no certificate", "A trust store needs the certificates of trusted authorities."
+            f"{path} has no certificate", "A truststore must contain the certificates of the trusted CAs."
         )
     return text
 
@@ -65,7 +65,9 @@ def identity(path: str, password: str | None, key_password: str | None) -> Ident
             raise _unknown_format(path)
     if not result.key or not result.chain:
         missing = "certificate" if result.key else "private key"
-        raise SecurityError(f"{path} has no {missing}", "A key store needs a private key and its certificates.")
+        raise SecurityError(
+            f"{path} has no {missing}", "A keystore must contain a private key and its certificate chain."
+        )
     return result
 
 
@@ -107,7 +109,7 @@ def _content(path: str) -> bytes:
     except OSError as error:
         raise SecurityError(f"Cannot use the TLS files {path}: {error.strerror}") from error
     if len(data) > MAX_STORE_BYTES:
-        raise SecurityError(f"{path} is not a key store: it has more than {MAX_STORE_BYTES >> 20} MiB")
+        raise SecurityError(f"{path} is not a keystore: it is larger than {MAX_STORE_BYTES >> 20} MiB")
     return data
 
 
@@ -122,7 +124,7 @@ def _kind(data: bytes) -> str | None:
 def _unknown_format(path: str) -> SecurityError:
     return SecurityError(
         f"{path} is neither PEM, PKCS #12 nor JKS",
-        f"Java's keytool converts it: keytool -importkeystore -srckeystore {path} -destkeystore store.p12 "
+        f"Convert it with Java's keytool: keytool -importkeystore -srckeystore {path} -destkeystore store.p12 "
         "-deststoretype PKCS12",
     )
 

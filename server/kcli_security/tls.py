@@ -105,7 +105,7 @@ def server_context(settings: Mapping[str, str]) -> ServerContext:
     """A TLS context for a listener. Raises SecurityError."""
     _check(settings)
     if not any(settings.get(f"ssl.keystore.{name}") for name in ("location", "key", "certificate.chain")):
-        raise SecurityError("ssl.keystore.location is not set", "A listener with TLS needs a key store.")
+        raise SecurityError("ssl.keystore.location is not set", "A TLS listener needs a keystore.")
     context = ServerContext(ssl.PROTOCOL_TLS_SERVER)
     context.verify_mode = CLIENT_AUTH[settings.get("ssl.client.auth", "none")]
     if context.verify_mode != ssl.CERT_NONE:
@@ -136,7 +136,7 @@ def _check(settings: Mapping[str, str]) -> None:
 
 def _trust_error(settings: Mapping[str, str], error: OSError) -> SecurityError:
     if settings.get(CERTIFICATES):
-        return SecurityError(f"{CERTIFICATES} has a damaged certificate: {error}", "Copy its text again.")
+        return SecurityError(f"{CERTIFICATES} contains a corrupt certificate: {error}", "Copy the PEM text again.")
     return SecurityError(f"Cannot use the TLS files {settings.get('ssl.truststore.location', '')}: {error}")
 
 
@@ -144,15 +144,15 @@ def certificate_advice(error: ssl.SSLCertVerificationError) -> str | None:
     """Advice for the user of a client that refuses a broker's certificate; None if there is none."""
     match error.verify_code:
         case 10:  # X509_V_ERR_CERT_HAS_EXPIRED
-            return "The certificate of the broker, or of its authority, must be renewed. Your settings are right."
+            return "The broker's certificate or its CA certificate must be renewed. Your configuration is correct."
         case 9:
             return "The broker's certificate is not valid yet. Check the clock of this machine."
         case 18 | 19 | 20 | 21:
-            return "Set ssl.truststore.location to the certificate of the brokers' authority."
+            return "Set ssl.truststore.location to the certificate of the CA that signed the brokers' certificates."
         case 62 | 64:
             return (
-                "The broker's certificate is for other host names. Connect to one of them. An empty "
-                f"{IDENTIFICATION} disables this check."
+                "The broker's certificate is for other host names. Connect with one of those, or set an empty "
+                f"{IDENTIFICATION} to disable hostname verification."
             )
     return None
 
@@ -209,7 +209,7 @@ def _identity(settings: Mapping[str, str]) -> stores.Identity | None:
         result = stores.Identity(stores.private_key(key or ""), stores.certificates(chain or ""))
         if not result.key or not result.chain:
             missing = "ssl.keystore.certificate.chain" if result.key else "ssl.keystore.key"
-            raise SecurityError(f"{missing} has nothing in PEM", "Both a key and its certificates are needed.")
+            raise SecurityError(f"{missing} contains no PEM data", "Both a key and its certificates are needed.")
         return result
     path = settings.get("ssl.keystore.location")
     password, key_password = settings.get("ssl.keystore.password"), settings.get("ssl.key.password")

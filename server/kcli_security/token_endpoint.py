@@ -63,11 +63,11 @@ class TokenEndpoint(NamedTuple):
             else:
                 if response.status in GOOD:
                     return response.body
-                problem = f"has an internal problem: {_reason(response)}"
-                advice = "Try again later, or ask its administrators."
+                problem = f"returned a server error: {_reason(response)}"
+                advice = "Try again later, or contact its administrators."
                 if response.status in FINAL:
                     raise self._error(
-                        f"refused the request: {_reason(response)}", "Check the client id, its secret and the scope."
+                        f"rejected the request: {_reason(response)}", "Check the client id, its secret and the scope."
                     )
             if time.monotonic() + pause_s > last_s:
                 raise ProviderUnavailable(f"The token endpoint {self.url} {problem}", advice)
@@ -82,7 +82,7 @@ class TokenEndpoint(NamedTuple):
         texts = [answer.get(name) for name in ("access_token", "id_token")]
         text = next((text.strip() for text in texts if isinstance(text, str) and text.strip()), None)
         if text is None:
-            raise self._error("answered without a token", "Check that this is the URL of the token endpoint.")
+            raise self._error("returned no token", "Check that this is the URL of the token endpoint.")
         seconds = _seconds(answer.get("expires_in"))
         return parse_token(text) if seconds is None else Token(text, time.time_ns() / 1e9 + seconds)
 

@@ -117,7 +117,7 @@ def _unsecured(options: Texts) -> Token:
     name = claims.get(options.get("unsecuredLoginPrincipalClaimName", "").strip() or "sub")
     if not isinstance(name, str) or not name.strip():
         raise SecurityError(
-            "sasl.jaas.config has no user name",
+            "sasl.jaas.config has no username",
             f'Add unsecuredLoginStringClaim_sub="ann"; to use the tokens of a provider, set {HANDLER}.',
         )
     parts = (json.dumps(part).encode() for part in ({"alg": "none"}, claims))
@@ -204,7 +204,7 @@ def _amazon_token(settings: Texts, options: Texts) -> Token:
             text, ends_ms = Signer.generate_auth_token(region)
     except (BotoCoreError, ClientError, ValueError) as error:
         raise SecurityError(
-            f"Amazon's credentials cannot be used: {error}", "Try: aws sts get-caller-identity."
+            f"The AWS credentials cannot be used: {error}", "Try: aws sts get-caller-identity."
         ) from error
     return Token(text, ends_ms / 1000)
 
@@ -214,7 +214,7 @@ def _by_secret(
 ) -> Source:
     if not client_id or not secret:
         raise SecurityError(
-            "There is no client id and secret for requesting a token", f'Set in sasl.jaas.config: {options}="...".'
+            "No client id and secret are configured for the token request", f'Set in sasl.jaas.config: {options}="...".'
         )
     form = {"grant_type": "client_credentials", **_scope(scope)}
     return lambda: endpoint.token(form, (client_id, secret))

@@ -68,7 +68,7 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
     if options.wait_for is not None:
         with open(options.wait_for, "rb", buffering=0) as from_parent:
             if not from_parent.read(1):
-                sys.stderr.write("The command that has started this node was killed.\n")
+                sys.stderr.write("The command that started this node was killed.\n")
                 return 1
     logging.basicConfig(
         stream=sys.stdout, level=logging.INFO, format="[%(asctime)s] %(levelname)s %(message)s (%(name)s)"
@@ -99,7 +99,9 @@ def _allow_open_files() -> None:
     try:
         resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     except (OSError, ValueError) as e:
-        logger.warning("The limit of open files stays at %d: %s", resource.getrlimit(resource.RLIMIT_NOFILE)[0], e)
+        logger.warning(
+            "Cannot raise the open file limit above %d: %s", resource.getrlimit(resource.RLIMIT_NOFILE)[0], e
+        )
 
 
 def _grow_descriptor_table() -> None:
@@ -233,7 +235,7 @@ async def _run_node(node: Node, config: NodeConfig, ready: int | None, local: Co
         starting.cancel()  # it may be waiting for controllers that never start
         with suppress(asyncio.CancelledError):
             await starting
-        logger.info("node %d was told to stop before it was ready", config.node_id)
+        logger.info("node %d received a stop signal before it was ready", config.node_id)
         return None
     await starting
     if local is not None:

@@ -118,7 +118,7 @@ class LogIn:
         """Answer a frame as a step of the log-in, or pass it on if the client is logged in. Raises Disconnect."""
         if self._logged_in_as is not None and self._current is None and not self._starts_again(frame):
             if self._expires_ms and self._clock.now_ms() >= self._expires_ms:
-                raise Disconnect(f"the log-in of {self.client.principal} has expired, and was not repeated")
+                raise Disconnect(f"the SASL session of {self.client.principal} expired without re-authentication")
             return self._session(frame)
         if self.without_headers:
             return self._receive(bytes(frame), _encode_without_header)
@@ -138,7 +138,7 @@ class LogIn:
         return True
 
     def _on_timeout(self) -> None:
-        self._peer.hang_up(f"it did not log in within {LOG_IN_SECONDS} s")
+        self._peer.hang_up(f"it did not authenticate within {LOG_IN_SECONDS} s")
 
     def _negotiate(self, frame: memoryview) -> Answer:
         key = dispatch.START.unpack_from(frame)[0] if len(frame) >= dispatch.START.size else -1
@@ -151,10 +151,10 @@ class LogIn:
             version, correlation_id = header.version, header.correlation_id
             route = apis.route(apis.BROKER, key, version)
             if route is None or (key != ApiKey.SASL_HANDSHAKE and self._current is None):
-                raise Disconnect(f"a request with api key {key} before its log-in")
+                raise Disconnect(f"a request with api key {key} before authentication")
             request = wire.decode_request(key, version, frame, at)
         except Malformed as e:
-            raise Disconnect(f"no log-in: {e.message}") from e
+            raise Disconnect(f"authentication failed: {e.message}") from e
 
         def encode(response: object) -> Bytes:
             return route.encode(correlation_id, response)
@@ -169,13 +169,13 @@ class LogIn:
         if self._current is None and isinstance(request, SaslHandshakeRequest):
             return self._start(request.mechanism, version, encode)
         response = refusal(key, version, request, ErrorCode.ILLEGAL_SASL_STATE, None)
-        return self._fail(f"api key {key} in the middle of its log-in", [] if response is None else encode(response))
+        return self._fail(f"api key {key} during authentication", [] if response is None else encode(response))
 
     def _start(self, mechanism: str, version: int, encode: Callable[[object], Bytes]) -> Answer:
         enabled = list(self._access.mechanisms)
         if mechanism not in enabled:
             response = encode(SaslHandshakeResponse(ErrorCode.UNSUPPORTED_SASL_MECHANISM, enabled))
-            return self._fail(f"it wants to log in by {mechanism[:32]!r}", response)
+            return self._fail(f"it requested the SASL mechanism {mechanism[:32]!r}", response)
         self._current = mechanism, self._new_mechanism(mechanism)
         self.without_headers = version == 0
         return encode(SaslHandshakeResponse(ErrorCode.NONE, enabled))
@@ -189,7 +189,7 @@ class LogIn:
         """Pass a message of the client to its mechanism."""
         name, mechanism = self._mechanism
         if self._logged_in_as is not None and self._logged_in_as[0] != name:
-            return self._fail(f"{self.client.principal} repeats its log-in by another mechanism, {name}", [])
+            return self._fail(f"{self.client.principal} re-authenticates with a different mechanism, {name}", [])
         try:
             reply = mechanism.respond(message)
         except scram.LoginRefused as e:
@@ -221,7 +221,7 @@ class LogIn:
         if self._logged_in_as is not None:
             message = message.replace(FIRST_TIME, REPEATED)
         last_answer = [] if self.without_headers else encode(b"", message, 0)
-        return self._fail(f"no log-in by {self._mechanism[0]}: {reason}", last_answer)
+        return self._fail(f"{self._mechanism[0]} authentication failed: {reason}", last_answer)
 
     def _new_mechanism(self, name: str) -> Mechanism:
         """A mechanism for a new log-in."""

@@ -34,9 +34,9 @@ OF_AUTHORIZER = (SUPER_USERS, "allow.everyone.if.no.acl.found")  # only the auth
 OF_ZOOKEEPER = ("kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer")
 # Settings of classes that can refuse requests of clients, and the consequence of running without them.
 GUARDS = {
-    "authorizer.class.name": "all clients have all rights",
+    "authorizer.class.name": "all clients have all permissions",
     "create.topic.policy.class.name": "no policy checks new topics",
-    "alter.config.policy.class.name": "no policy checks changes of settings",
+    "alter.config.policy.class.name": "no policy checks config changes",
     "client.quota.callback.class": "the quotas that `kcli configs` shows apply",
 }
 
@@ -323,7 +323,7 @@ class _Reading:
             "controllers or controller.quorum.voters must contain a parseable set of controllers.",
         )
         ids = [voter.node_id for voter in voters]
-        self.require(name, len(set(ids)) == len(ids), f"{name} names a voter twice.")
+        self.require(name, len(set(ids)) == len(ids), f"{name} lists a voter twice.")
         node, names = self.number("node.id"), f"{name}=Set({', '.join(map(str, ids))})"
         if voters and CONTROLLER_ROLE in self.roles:
             role, rule, holds = "contains the 'controller'", "must be", node in ids
@@ -344,8 +344,8 @@ class _Reading:
             if name == "authorizer.class.name":
                 what = "needs ZooKeeper" if class_name in OF_ZOOKEEPER else "cannot be loaded here"
                 message = (
-                    f"{name}: {class_name} {what}. {STANDARD_AUTHORIZER} does the same, with the same settings."
-                    " Without an authorizer all clients have all rights."
+                    f"{name}: {class_name} {what}. {STANDARD_AUTHORIZER} does the same, with the same configs. "
+                    "Without an authorizer, all clients have all permissions."
                 )
             self.require(name, not class_name or class_name == STANDARD_AUTHORIZER, message)
 
@@ -432,13 +432,13 @@ class _Reading:
                     "5.0. Please use 'node.id' instead."
                 )
             if setting.lost:
-                yield f"{setting.where}: {name} has lost the backslash before {setting.lost!r}; write two"
+                yield f"{setting.where}: {name} lost the backslash before {setting.lost!r}; escape it with a second one"
             if name == SUPER_USERS and re.search(r",\s*User:", setting.value):
-                yield f"{setting.where}: {name} names one user, {setting.value}; several are separated by ';'"
+                yield f"{setting.where}: {name} is read as a single user, {setting.value}; separate users with ';'"
             if not knows(name):
-                yield f"{setting.where}: unknown setting {name} is ignored"
+                yield f"{setting.where}: unknown config {name} is ignored"
             for host in names(overrides(setting.value)) if name == OVERRIDES else ():
-                yield f"{setting.where}: {name} takes addresses, {host} is ignored"
+                yield f"{setting.where}: {name} accepts only IP addresses, so {host} is ignored"
 
     def notices(self) -> Iterator[str]:
         """Settings of Kafka that have no effect here, if they differ from the default."""

@@ -299,7 +299,7 @@ class Call(AfterWrite[Settled]):
         if ruling is None:
             return True
         if api.key == ApiKey.PRODUCE and not self.request.acks:
-            raise Disconnect(f"{context.principal} may not write, and waits for no answer that says so")
+            raise Disconnect(f"{context.principal} is not authorized to produce, and acks=0 allows no error response")
         left, self.finish, self.portion = ruling
         if left is not None:
             self.request = left

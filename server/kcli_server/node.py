@@ -254,7 +254,7 @@ class Node:
         await run_in_steps(self.logs.load_in_steps(self.broker.log_settings))
         self._recovering = False
         took_s, count = (self._clock.now_ms() - began_ms) / 1000, sum(1 for _ in self.logs)
-        logger.info("node %d has opened its logs, %d, in %.1f s", self.config.node_id, count, took_s)
+        logger.info("node %d loaded its logs (%d) in %.1f s", self.config.node_id, count, took_s)
 
     async def _wait_or_fail(self, step: Coroutine[None, None, object]) -> None:
         """Wait for a step of the start, unless the node fails first. Raises CannotStart."""
@@ -360,9 +360,7 @@ class Node:
     def _check_failure_is_reported(self, directory: LogDir) -> None:
         """Stop the node if no controller knows of the failure: it leads partitions that it cannot serve."""
         if not self.broker.lifecycle.has_reported_failed(directory):
-            self._set_fatal(
-                f"The log directory {directory.path} failed, and no controller could be told of it in time."
-            )
+            self._set_fatal(f"The log directory {directory.path} failed, and no controller could be notified in time.")
 
     # Stopping
 

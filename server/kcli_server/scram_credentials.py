@@ -53,7 +53,7 @@ class ScramCredentials:
         """
         is_empty = partial(_has_empty_password, scram.MECHANISMS[mechanism], credential)
         if await run_in_thread(self._broker.logs.workers, QUEUE, is_empty):
-            raise scram.LoginRefused("its password is empty: give the user a new one")
+            raise scram.LoginRefused("its password is empty: set a new one for the user")
 
     def logged_in_user(self, name: str, token: bool) -> AuthenticatedUser:
         """Who has logged in. Raises LoginRefused: the token was removed or has expired."""

@@ -101,7 +101,7 @@ def test_kcli_shows_a_token_of_the_authorization_server(
     wrong = ["--command-config", str(settings(tmp_path, server.url, "wrong"))]
     refused = kcli("topics", "--list", "--bootstrap-server", at(node, "SIGNED"), *wrong)
     assert refused.returncode == 1
-    assert b"refused the request: invalid_client: wrong secret" in refused.stderr
+    assert b"rejected the request: invalid_client: wrong secret" in refused.stderr
 
 
 def test_a_token_that_nobody_signed_is_refused_where_they_must_be(node: Node) -> None:

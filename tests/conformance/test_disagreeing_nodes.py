@@ -36,7 +36,7 @@ def test_a_node_of_another_cluster_and_one_with_other_voters(cluster: DescribedC
     stranger.launch()
     try:
         until(lambda: len(errors(stranger)) == 3, 60, "a line for each controller")
-        assert f"belongs to another cluster than this node, which was formatted for {OTHER_CLUSTER}" in stranger.log
+        assert f"belongs to a different cluster than this node, which was formatted for {OTHER_CLUSTER}" in stranger.log
     finally:
         stranger.kill()
 
@@ -55,5 +55,5 @@ def test_a_node_that_waits_for_its_quorum_ends_when_it_is_asked_to(tmp_path: Pat
     node.launch()
     until(lambda: answers(HOST, node.controller_port), 30, "the controller's listener")
     assert node.stop() == 0
-    assert "node 1 was told to stop before it was ready" in node.log
+    assert "node 1 received a stop signal before it was ready" in node.log
     assert "Traceback" not in node.log

@@ -138,7 +138,7 @@ def test_a_voter_that_was_wiped_does_not_vote_until_it_has_joined_again(
     three.asked = ("--no-initial-controllers",)
     three.format()
     three.start()
-    until(lambda: "it was formatted anew, and only observes" in three.log, 20, "what is wrong, in the log")
+    until(lambda: "it was reformatted, and is only an observer" in three.log, 20, "what is wrong, in the log")
     assert members(first) == ([1, 2, 3], [3])
 
     three.stop()

@@ -102,7 +102,7 @@ def test_a_certificate_is_asked_for_and_looked_at(node: Node, secured: Secured, 
     assert (result.returncode == 0) == (not says)
     assert says in result.stderr.decode()
     if store == "foreign" and "kcli_server" in node.log:  # ours
-        assert "no TLS handshake: the certificate of CN=carl is refused: unable to get local issuer" in node.log
+        assert "TLS handshake failed: the certificate of CN=carl is rejected: unable to get local issuer" in node.log
 
 
 @pytest.mark.parametrize("listener", ["SSL", "SASL_SSL", "SASL_PLAINTEXT"])

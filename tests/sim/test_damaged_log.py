@@ -55,6 +55,6 @@ def test_a_voter_with_a_damaged_log_leaves_nobody_without_what_was_acknowledged(
         assert nodes.problems == []
 
     simulate(main(), Random(seed))
-    messages = [message for message in caplog.messages if "is damaged" in message]
+    messages = [message for message in caplog.messages if "is corrupt" in message]
     assert len(messages) == 1
-    assert "does not stand for election until it has the rest from another controller" in messages[0]
+    assert "will not stand for election until it has fetched the rest" in messages[0]

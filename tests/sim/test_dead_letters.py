@@ -109,7 +109,7 @@ async def test_letters_that_the_topic_refuses_are_lost(caplog: pytest.LogCapture
     await world.take(REJECT, 1)
     await asyncio.sleep(1)
     assert world.node.broker.dead_letters.counts["workers"].lost == 1
-    assert "dlq.orders refuses them: " in caplog.text
+    assert "dlq.orders rejects them: " in caplog.text
     await world.node.stop()
 
 
@@ -130,9 +130,9 @@ async def test_the_group_goes_on_while_the_topic_is_unavailable_and_the_reason_i
         await world.produce(*[b"good"] * 100)
         await world.take(ACCEPT, 100)
     await asyncio.sleep(20)
-    assert [message for message in caplog.messages if "Dead letters" in message] == [
-        "Dead letters of share group workers wait, because dlq.orders-0 is not available (LEADER_NOT_AVAILABLE). They "
-        "are written when it is back. If hundreds wait, the group gets no more records of their partition."
+    assert [message for message in caplog.messages if "DLQ records" in message] == [
+        "DLQ records of share group workers are delayed because dlq.orders-0 is not available (LEADER_NOT_AVAILABLE). "
+        "They will be retried. If hundreds are pending, the group gets no more records from their partition."
     ]
 
     await world.node.stop()

@@ -108,7 +108,7 @@ def test_a_broker_whose_disk_failed_ends_when_it_cannot_tell_the_controller() ->
         await asyncio.sleep(29)
         assert not three.nodes.problems
         await asyncio.sleep(3)
-        assert "no controller could be told of it in time" in "".join(three.nodes.problems)
+        assert "no controller could be notified in time" in "".join(three.nodes.problems)
 
     on_two_disks(main)
 

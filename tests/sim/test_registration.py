@@ -29,14 +29,14 @@ def test_a_broker_that_was_unregistered_while_it_ran_registers_anew(caplog: pyte
     with caplog.at_level(logging.WARNING):
         play(main)
     assert [message for message in caplog.messages if "heartbeat" in message or "again" in message] == [
-        "the controller accepts no heartbeat of broker 2, and will fence it: BROKER_ID_NOT_REGISTERED",
+        "the controller does not accept the heartbeats of broker 2, and will fence it: BROKER_ID_NOT_REGISTERED",
         "broker 2 registered again, in epoch 26",
     ]
 
 
 DUPLICATE = (
-    "a broker 2 is registered, at node2:9092, and alive. If that was this node before it died, its "
-    "session ends within broker.session.timeout.ms; if not, give one of the two a node.id of its own."
+    "a broker 2 is registered, at node2:9092, and alive. If that was this node before a crash, its session expires "
+    "within broker.session.timeout.ms; otherwise, give each node a unique node.id."
 )
 
 

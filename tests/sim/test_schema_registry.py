@@ -130,7 +130,7 @@ async def test_no_id_is_given_again_after_the_topic_was_deleted(caplog: pytest.L
     assert (await registries.register("s", "long", node=1))["id"] == 2
     assert await registries.call("GET", "/schemas/ids/1", node=1) == {
         "error_code": 40403,
-        "message": "Schema 1 not found: the topic _schemas was deleted after this id had been given",
+        "message": "Schema 1 not found: the topic _schemas was deleted after this id was assigned",
     }
     assert "_schemas was deleted with all schemas" in caplog.text
 

@@ -42,10 +42,10 @@ class Rule(Enum):
         ErrorCode.INVALID_RECORD,
         f"Only record batches with magic version {MAGIC} are allowed; this one has {{head.magic}}.",
     )
-    WHOLE = ErrorCode.CORRUPT_MESSAGE, "The record batch says that it has {head.size} bytes; {size} came."
+    WHOLE = ErrorCode.CORRUPT_MESSAGE, "The record batch says that it has {head.size} bytes; {size} were received."
     ALONE = (
         ErrorCode.INVALID_RECORD,
-        "There must be exactly one record batch for each partition, and more came.",
+        "There must be exactly one record batch for each partition, but more were received.",
     )
     NOT_TOO_LARGE = (
         ErrorCode.MESSAGE_TOO_LARGE,
@@ -69,7 +69,7 @@ class Rule(Enum):
     )
     PRODUCERS_HAVE_AN_EPOCH = (
         ErrorCode.INVALID_PRODUCER_EPOCH,
-        "Producer id {head.producer_id} came with the epoch {head.producer_epoch}.",
+        "Producer id {head.producer_id} has the invalid epoch {head.producer_epoch}.",
     )
     PRODUCERS_COUNT = (
         ErrorCode.INVALID_RECORD,

@@ -161,7 +161,7 @@ class BrokerHeartbeatManager:
         ):
             return
         if not self._is_connected(broker_id):
-            await self._fence(broker_id, "its connection broke, and nothing listens on its port")
+            await self._fence(broker_id, "its connection was lost, and nothing listens on its port")
 
     def _is_connected(self, broker_id: NodeId) -> bool:
         state = self._brokers.get(broker_id)

@@ -233,7 +233,7 @@ class ActiveController:
                 self._append_encoded(Delta(self.image), [encode(NoOpRecord(), self.image.metadata_version)])
         except Rejected as e:
             if e.code != ErrorCode.NOT_CONTROLLER:  # this node has just lost the leadership
-                logger.error("the metadata log does not move: %s", e)  # the node was notified by the failed log
+                logger.error("the metadata log is not advancing: %s", e)  # the node was notified by the failed log
         else:
             self._schedule_noop()
 

@@ -100,4 +100,4 @@ class PeriodicTasks:
                 while await self._controller.decide(lambda image: elect(image, self._config.static)):
                     pass
         except Rejected as e:
-            logger.info("elections are tried again later: %s", e)
+            logger.info("elections will be retried later: %s", e)

@@ -127,7 +127,9 @@ class UncleanRecovery:
             leader = unclean_recovery.choose_leader(partition, log_ends, late=late)
             if leader is not None:
                 chosen_leaders[key] = ChosenLeader(leader, image.brokers[leader].epoch, partition.partition_epoch)
-                logger.debug("partition %d of topic %s: broker %d leads, by %s", key[1], key[0], leader, log_ends)
+                logger.debug(
+                    "partition %d of topic %s: broker %d is the leader, based on %s", key[1], key[0], leader, log_ends
+                )
         if chosen_leaders:
             logger.warning(
                 "%s",

@@ -61,8 +61,10 @@ class ProcessQueue:
                 try:
                     return await self._run(job)
                 except WorkerDied:
-                    logger.warning("The process that was to %s died", self._task)
-        raise Rejected(ErrorCode.UNKNOWN_SERVER_ERROR, f"No process could {self._task}: {MAX_ATTEMPTS} died of it.")
+                    logger.warning("The worker process died while trying to %s", self._task)
+        raise Rejected(
+            ErrorCode.UNKNOWN_SERVER_ERROR, f"No worker process could {self._task}: {MAX_ATTEMPTS} died trying."
+        )
 
     async def _run(self, job: ProcessJob) -> Any:
         done: asyncio.Future[Any] = asyncio.get_running_loop().create_future()

@@ -168,7 +168,7 @@ class ReplicaManager:
             partition = None if topic is None else topic.partitions.get(log.partition)
             same_topic = topic is not None and log.topic_id in (None, topic.topic_id)
             if partition is not None and same_topic and self._node_id not in partition.replicas:
-                logger.info("removing %s: its partition was moved to other brokers", log.path)
+                logger.info("removing %s: its partition was reassigned to other brokers", log.path)
                 self._delete(log.topic, log.partition)
             elif partition is None or not same_topic:
                 new_path = self._logs.set_aside(log.topic, log.partition)
@@ -285,8 +285,8 @@ class ReplicaManager:
             # No other broker has the records, so an empty log must not replace the one in that directory.
             description = "failed" if directory == LOST_DIR else f"has directory.id={uuid_text(directory)}"
             raise StorageFailed(
-                f"its log is in a directory that {description}, and log.dirs does not name it. If its records are lost"
-                " for good, an unclean leader election starts an empty log"
+                f"its log is in a directory that {description}, and log.dirs does not list it. If its records are "
+                "permanently lost, an unclean leader election starts an empty log"
             )
         future_log = self._logs.future_logs.get(topic.name, index)
         if future_log is not None and self._logs.dir_of(future_log).directory_id == directory:

@@ -57,7 +57,7 @@ def _find(
         return _none(key, reason)
     if partition.leader == broker.node_id and index not in shards:
         # librdkafka gives up if it is sent here too early
-        return _none(key, f"Broker {broker.node_id} has yet to take up {shards.topic}-{index}")
+        return _none(key, f"Broker {broker.node_id} has not loaded {shards.topic}-{index} yet")
     address = end_point(broker, ctx.listener, partition.leader)
     if address is None:
         replicas = ", ".join(map(str, partition.replicas))

@@ -109,7 +109,7 @@ class ActiveRules:
         except FileNotFoundError:
             rules = ()
         except ValueError as error:
-            raise ValueError(f"{RULES} is damaged: {error}") from error
+            raise ValueError(f"{RULES} is corrupt: {error}") from error
         for rule in self._rules.keys() - rules:
             self._rules.pop(rule).close()
         new_rules = [rule for rule in rules if rule not in self._rules]

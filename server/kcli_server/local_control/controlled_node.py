@@ -101,7 +101,7 @@ def _earlier_release(cluster: str) -> str | None:
     path = os.path.join(cluster, cluster_folder.API_VERSIONS_RELEASE)
     release = _read_text(path).strip()
     if release and release not in releases.CHANGES:
-        raise CannotStart(f"{path} names no earlier release of Apache Kafka. Remove it, or use --api-versions.")
+        raise CannotStart(f"{path} does not contain an earlier Apache Kafka release. Remove it, or use --api-versions.")
     return release or None
 
 

@@ -56,7 +56,9 @@ class FaultWork:
                 await hold.wait()
             for outcome in await asyncio.gather(*(change() for change in changes), return_exceptions=True):
                 if isinstance(outcome, Rejected | Unreachable):
-                    log.warning("Fault %d: its error is sent, but is not true: %s", rule_id, outcome)
+                    log.warning(
+                        "Fault %d: the error is returned, but its condition could not be caused: %s", rule_id, outcome
+                    )
                 elif isinstance(outcome, BaseException):
                     log.error("Fault %d: its change has failed", rule_id, exc_info=outcome)
 

@@ -40,7 +40,9 @@ def plan(exchange: Exchange, active: ActiveRule) -> list[Change] | None:
         if not active.has_warned:
             active.has_warned = True
             log.warning(
-                "Fault %d does not fire, as its error cannot be true: %s", rule.id, obstacle.message or obstacle
+                "Fault %d does not fire, because the condition of its error is impossible: %s",
+                rule.id,
+                obstacle.message or obstacle,
             )
         return None
 
@@ -57,7 +59,7 @@ def _changes(exchange: Exchange, change: StateChange, subjects: Sequence[Subject
             group = exchange.request.group_id
             shard = broker.group_coordinator.shard_for(group)
             if not isinstance(classic := shard.core.groups.get(group), ClassicGroup) or not classic.members:
-                raise Rejected(ErrorCode.GROUP_ID_NOT_FOUND, f"{group} is no classic group with members")
+                raise Rejected(ErrorCode.GROUP_ID_NOT_FOUND, f"{group} is not a classic group with members")
             yield partial(shard.decide, lambda core, now: core.begin_rebalance(group, now))
         case StateChange.FENCE_PRODUCER:
             for transactional_id in _values(subjects, TRANSACTIONAL_ID):
@@ -105,7 +107,7 @@ async def _fence_producer(broker: Broker, transactional_id: str) -> None:
         except Rejected as error:
             if error.code not in RETRIABLE:
                 raise
-            deadline.check(f"the coordinator of {transactional_id} answers {error.code.name}")
+            deadline.check(f"the coordinator of {transactional_id} returned {error.code.name}")
         await asyncio.sleep(POLL_S)
 
 

@@ -208,7 +208,7 @@ class AppendableLog(TruncatableLog):
                 break
             if head.base_offset < expected:
                 raise Rejected(
-                    ErrorCode.OFFSET_OUT_OF_RANGE, f"Offset {head.base_offset} came where {expected} is the next one."
+                    ErrorCode.OFFSET_OUT_OF_RANGE, f"Received offset {head.base_offset}, but expected {expected}."
                 )
             if head.is_control and head.producer_id >= 0:
                 read_marker(view, at, head)  # raises here, before anything has changed

@@ -55,10 +55,13 @@ def _check_format(directory: LogDir) -> None:
     meta, path = directory.meta, f"{directory.path}/{FILE}"
     assert meta is not None
     if meta.version == 0 and meta.node_id is None:
-        raise UnusableDirectory(f"{path} is damaged: it names neither a version nor a node. Restore it from a copy.")
+        raise UnusableDirectory(
+            f"{path} is corrupt: it contains neither a version nor a node id. Restore it from a backup."
+        )
     if meta.version == 0:
         raise UnusableDirectory(
-            f"{path} was written for ZooKeeper mode, which is gone. Apache Kafka 3.9 migrates such a cluster."
+            f"{path} was written in ZooKeeper mode, which is no longer supported. Migrate the cluster with Apache "
+            "Kafka 3.9."
         )
 
 
@@ -113,7 +116,7 @@ def warn_of_older(dirs: Sequence[LogDir]) -> None:
     for directory in closed:
         if directory.clean_epoch < newest:
             logger.warning(
-                "log directory %s was closed before the last run of this node. If it was restored from a backup, what"
-                " was written since then is missing, unless other brokers have it.",
+                "log directory %s was closed before the last run of this node. If it was restored from a backup, "
+                "later records are missing, unless other brokers have them.",
                 directory.path,
             )

@@ -92,7 +92,7 @@ class FutureLogs:
             with _failing_directory(target, "rename a copy in"):
                 self._logs[key] = target.promote(key, *self._times())
         except StorageFailed:
-            with _failing_directory(source, "take back the deletion of a log in"):
+            with _failing_directory(source, "undo the deletion of a log in"):
                 self._logs[key] = source.restore(key, current, *self._times())
             raise
         finally:

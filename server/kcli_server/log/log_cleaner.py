@@ -135,7 +135,7 @@ class LogCleaner:
             self._dir_of(log).fail(error)
         elif isinstance(error, WorkerDied):
             self._retry_at_ms[log] = now_ms + RETRY_MS
-            logger.warning("The worker that compacted the log in %s died; it is tried again later", log.path)
+            logger.warning("The worker that compacted the log in %s died; compaction will be retried", log.path)
         else:
             self._retry_at_ms[log] = NEVER
             logger.error(

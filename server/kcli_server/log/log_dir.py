@@ -150,7 +150,7 @@ class LogDir:
                 if folder.mark == file_names.FOLDER_DELETED or (future and key in self.futures):
                     self._leftover_folders.append(f"{self.path}/{name}")
                 elif folder.mark and not future:
-                    logger.warning("Leaving %s/%s alone", self.path, name)
+                    logger.warning("Ignoring %s/%s", self.path, name)
                 else:
                     starts = LogCheckpoint(
                         offsets.recovery_points.get(key, 0), offsets.log_starts.get(key, 0), clean=clean

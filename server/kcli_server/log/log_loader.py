@@ -180,7 +180,7 @@ class _Loader:
         try:
             self.leo = self.segments[-1].next_offset()
         except Rejected as damage:
-            log.warning("%s is damaged despite a clean stop: %s", self.folder, damage)
+            log.warning("%s is corrupt despite a clean shutdown: %s", self.folder, damage)
             return False
         return True
 
@@ -216,7 +216,7 @@ class _Loader:
             segment = self.segments[at]
             if at > first:
                 if segment.base < self.leo or (segment.base > self.leo and not may_have_gaps):
-                    log.warning("%s has a hole before offset %d; dropping what follows", self.folder, segment.base)
+                    log.warning("%s has a gap before offset %d; dropping what follows", self.folder, segment.base)
                     self.drop_segments(self.segments[at:])
                     break
                 self.leo = segment.base
@@ -224,7 +224,7 @@ class _Loader:
             end = yield from self._recover_segment(segment)
             active = at + 1 == len(self.segments)
             if end < segment.size:
-                log.warning("Cutting %s at %d of %d bytes", segment.log_path, end, segment.size)
+                log.warning("Truncating %s at %d of %d bytes", segment.log_path, end, segment.size)
                 self.drop_segments(self.segments[at + 1 :])
                 yield from self._cut(segment, end)
                 active = True
@@ -265,7 +265,7 @@ class _Loader:
             if number % SEGMENTS_A_TURN == 0:
                 yield None
         if unindexed:
-            log.warning("Building the indexes of %d segments in %s: missing or damaged", len(unindexed), self.folder)
+            log.warning("Rebuilding the indexes of %d segments in %s: missing or corrupt", len(unindexed), self.folder)
             locations = tuple(SegmentLocation.of(self.folder, segment) for segment in unindexed)
             yield from wait_for_process(self.workers, self.disk, RebuildIndexes(locations))
 
@@ -320,7 +320,9 @@ def load_in_steps(
             yield from loader.recover(recovery_point)
             recovery_point = min(recovery_point, loader.leo)
         if loader.leo < log_start:
-            log.warning("%s ends at %d, before its start %d: it is started anew", folder, loader.leo, log_start)
+            log.warning(
+                "%s ends at %d, before its start offset %d: starting an empty log", folder, loader.leo, log_start
+            )
             loader.drop_segments(loader.segments)
     if not loader.segments:
         for offset in loader.snapshots:

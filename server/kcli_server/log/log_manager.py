@@ -242,7 +242,7 @@ class LogManager:
         except OSError as error:
             chosen.fail(error)
             raise StorageFailed(
-                f"Cannot make the log of {file_names.folder(*key)}: {error.strerror or error}"
+                f"Cannot create the log of {file_names.folder(*key)}: {error.strerror or error}"
             ) from error
         if topic_id is not None and log.topic_id != topic_id:
             chosen.refuse(key)

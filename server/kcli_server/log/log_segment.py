@@ -219,7 +219,7 @@ class LogSegment:
         elif size == 0:
             self._offsets, self._times = OffsetIndex(), TimeIndex()
         else:
-            log.warning("Building the indexes of %s again: missing or damaged", self.log_path)
+            log.warning("Rebuilding the indexes of %s: missing or corrupt", self.log_path)
             self.rebuild()
 
     def is_indexed(self) -> bool:
@@ -245,7 +245,7 @@ class LogSegment:
         except FileNotFoundError:
             return None
         except ValueError as error:
-            log.warning("%s is damaged: %s", path, error)
+            log.warning("%s is corrupt: %s", path, error)
             return None
 
     def rebuild(self) -> None:
@@ -399,7 +399,7 @@ class LogSegment:
             damaged = 2 * damaged or 1
             self.offsets.forget(relative, damaged)
         if damaged:
-            log.warning("Removing damaged entries of %s%s: they point to no batch", self.stem, file_names.INDEX)
+            log.warning("Removing corrupt entries of %s%s: they point to no batch", self.stem, file_names.INDEX)
             self.save_indexes()
         return next((entry for entry in walk if entry[1].last_offset >= offset), None)
 

@@ -62,7 +62,7 @@ def restore_recent_batches(segments: LogSegments, producers: ProducerStateManage
                 first = max(last - RECALLED_CHUNK, 0)
                 start = positions[first] if first > 0 else 0
                 if not 0 <= start < stop:
-                    raise Rejected(ErrorCode.CORRUPT_MESSAGE, f"The index of {segment.log_path} is damaged.")
+                    raise Rejected(ErrorCode.CORRUPT_MESSAGE, f"The index of {segment.log_path} is corrupt.")
                 walk = batch_scan.headers(segment.file(), start, stop)
                 heads = list(takewhile(lambda head: head.base_offset < end, (head for _, head in walk)))
                 if not producers.restore_batches(heads, since_ms):

@@ -29,9 +29,9 @@ CLEANERS, REPORTERS = "log.cleaner.threads", "metric.reporters"
 CONNECTION_LIMITS = ("max.connections", "max.connection.creation.rate")  # at 0, no client could change them back
 RETENTION_MS, LOCAL_RETENTION_MS = "log.retention.ms", "log.local.retention.ms"
 FIXED_SETTINGS = {
-    "config.providers": "its providers of values are those that it was started with",
-    "listeners": "its listeners are those that it was started with",
-    "log.preallocate": "it takes no room for segments ahead",
+    "config.providers": "config providers are fixed at startup",
+    "listeners": "listeners are fixed at startup",
+    "log.preallocate": "it does not preallocate segments",
 }
 UNIT_MS = {"log.retention.ms": 1, "log.retention.minutes": 60_000, "log.retention.hours": 3_600_000}
 
@@ -91,7 +91,7 @@ def _errors(config: NodeConfig, current: BrokerSettings, new: BrokerSettings) ->
         overrides_text = new.value(OVERRIDES)
         assert isinstance(overrides_text, str)
         if host_names := names(overrides(overrides_text)):
-            yield f"{OVERRIDES} takes addresses here, and no names of hosts: {host_names[0]}"
+            yield f"{OVERRIDES} accepts only IP addresses here, not host names: {host_names[0]}"
     yield from map(invalid_dynamic_config, _component_errors(current, new))
     for key, reason in FIXED_SETTINGS.items():
         if new.value(key) != current.value(key):

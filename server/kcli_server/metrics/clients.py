@@ -11,10 +11,10 @@ from kcli_server.net.connection_registry import ConnectionRegistry
 from kcli_server.quotas.quota_keys import CONSUMER_BYTE_RATE, PRODUCER_BYTE_RATE, REQUEST_PERCENTAGE
 
 OUTCOMES = {
-    LoginOutcome.SUCCEEDED: "Successful log-ins; without SASL, successful TLS handshakes.",
-    LoginOutcome.FAILED: "Log-ins and TLS handshakes that failed.",
-    LoginOutcome.REPEATED: "Log-ins that were repeated before they expired.",
-    LoginOutcome.FAILED_AGAIN: "Repeated log-ins that failed.",
+    LoginOutcome.SUCCEEDED: "Successful authentications; without SASL, successful TLS handshakes.",
+    LoginOutcome.FAILED: "Failed authentications and TLS handshakes.",
+    LoginOutcome.REPEATED: "Successful re-authentications.",
+    LoginOutcome.FAILED_AGAIN: "Failed re-authentications.",
 }
 RESOURCES = {  # the type and the attribute of the metric for each quota
     PRODUCER_BYTE_RATE: ("Produce", "byte-rate"),

@@ -13,7 +13,7 @@ def metrics(logs: LogManager) -> Iterator[Metric]:
     cleaner = logs.cleaner
     yield gauge(
         f"{CLEANING},name=max-dirty-percent",
-        "The largest share of a log that is not compacted yet.",
+        "The highest dirty ratio of any compacted log.",
         round(cleaner.dirtiest * 100),
     )
     yield gauge(

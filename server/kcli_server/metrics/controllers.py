@@ -18,7 +18,7 @@ from kcli_server.quorum.metadata_quorum import MetadataQuorum
 CONTROLLER, STATS = "kafka.controller:type=KafkaController", "kafka.controller:type=ControllerStats"
 RAFT, CHANNEL = "kafka.server:type=raft-metrics", "kafka.server:type=raft-channel-metrics"
 METADATA = "kafka.server:type=broker-metadata-metrics"
-NO_ERRORS = "0: a node that cannot read or apply its metadata stops."
+NO_ERRORS = "Always 0: a node that cannot read or apply its metadata shuts down."
 FENCED, LEAVING, ACTIVE = 10, 20, 30  # values of BrokerRegistrationState
 A_PORTION = 2_000
 
@@ -27,10 +27,14 @@ def of_metadata(quorum: MetadataQuorum, image: Image, timestamp_ms: int) -> Iter
     """How current the metadata of this node is. An idle controller writes an empty record from time to time."""
     for attribute, help_, value in (
         ("last-applied-record-offset", "The offset of the last metadata record that this node has.", image.offset),
-        ("last-applied-record-timestamp", "The time of that record: milliseconds since 1970.", image.timestamp_ms),
+        (
+            "last-applied-record-timestamp",
+            "The timestamp of the last metadata record, in milliseconds since the epoch.",
+            image.timestamp_ms,
+        ),
         (
             "last-applied-record-lag-ms",
-            "Milliseconds since that record was written.",
+            "Milliseconds since the last metadata record was written.",
             max(timestamp_ms - image.timestamp_ms, 0),
         ),
         ("metadata-load-error-count", NO_ERRORS, 0),
@@ -53,9 +57,7 @@ def of_controller(
     controller: ActiveController, elected: ElectionCounts, members: BrokerHeartbeatManager, image: Image
 ) -> Iterator[Metric | None]:
     yield gauge(f"{CONTROLLER},name=ActiveControllerCount", "1 on the active controller.", int(controller.active))
-    yield counter(
-        f"{STATS},name=UncleanLeaderElectionsPerSec", "Elections of leaders that may lack records.", elected.unclean
-    )
+    yield counter(f"{STATS},name=UncleanLeaderElectionsPerSec", "Unclean leader elections.", elected.unclean)
     yield counter(
         f"{STATS},name=ElectionFromEligibleLeaderReplicasPerSec",
         "Elections of leaders from the eligible leader replicas.",
@@ -110,7 +112,7 @@ def _of_cluster(image: Image) -> Iterator[Metric | None]:
         ("ControlledShutdownBrokerCount", "Brokers in controlled shutdown, or stopped by one.", leaving),
         ("GlobalTopicCount", "Topics of the cluster.", len(image.topics)),
         ("GlobalPartitionCount", "Partitions of the cluster.", partitions),
-        ("OfflinePartitionsCount", "Partitions without a leader.", offline),
+        ("OfflinePartitionsCount", "Offline partitions, which have no leader.", offline),
         ("PreferredReplicaImbalanceCount", "Partitions whose leader is not their preferred replica.", imbalanced),
     ):
         yield gauge(f"{CONTROLLER},name={name}", help_, value)
@@ -153,8 +155,8 @@ def of_quorum(quorum: MetadataQuorum, controller: ActiveController, rates: Rates
         yield gauge(RAFT, help_, value, attribute)
     for attribute, help_, value in (
         ("request-total", "Requests to other nodes of the quorum.", traffic.requests),
-        ("response-total", "Responses to these requests.", traffic.responses),
-        ("outgoing-byte-total", "Bytes of the requests.", traffic.bytes_out),
-        ("incoming-byte-total", "Bytes of the responses.", traffic.bytes_in),
+        ("response-total", "Responses from other nodes of the quorum.", traffic.responses),
+        ("outgoing-byte-total", "Bytes of requests to other nodes of the quorum.", traffic.bytes_out),
+        ("incoming-byte-total", "Bytes of responses from other nodes of the quorum.", traffic.bytes_in),
     ):
         yield Metric(CHANNEL, help_, [(NO_TAGS, value)], attribute)

@@ -61,14 +61,24 @@ def of_dead_letters(broker: Broker) -> Iterator[Metric]:
     """By share group, from its first letter on. Those that are lost: in all, too, so that alerts see the first one."""
     by_group = [((("group", group_id),), counts) for group_id, counts in broker.dead_letters.counts.items()]
     for bean, help_, number in (
-        (f"{DEAD_LETTERS}RecordCount", "Dead letters that were written.", attrgetter("written")),
-        (f"{DEAD_LETTERS}TotalProduceRequestsPerSec", "Requests that write dead letters.", attrgetter("requests")),
-        (f"{DEAD_LETTERS}FailedProduceRequestsPerSec", "Such requests that failed.", attrgetter("failed_requests")),
-        (f"{SHARES},name=DeadLettersLostByGroupPerSec", "Dead letters that could not be written.", attrgetter("lost")),
+        (f"{DEAD_LETTERS}RecordCount", "Records written to a dead-letter queue (DLQ).", attrgetter("written")),
+        (f"{DEAD_LETTERS}TotalProduceRequestsPerSec", "Produce requests to a DLQ.", attrgetter("requests")),
+        (
+            f"{DEAD_LETTERS}FailedProduceRequestsPerSec",
+            "Failed produce requests to a DLQ.",
+            attrgetter("failed_requests"),
+        ),
+        (
+            f"{SHARES},name=DeadLettersLostByGroupPerSec",
+            "Records that could not be written to a DLQ.",
+            attrgetter("lost"),
+        ),
     ):
         yield Metric(bean, help_, [(tags, number(counts)) for tags, counts in by_group], COUNT)
     lost = broker.dead_letters.lost
-    yield counter(f"{SHARES},name=DeadLettersLostPerSec", "Dead letters of all groups that could not be written.", lost)
+    yield counter(
+        f"{SHARES},name=DeadLettersLostPerSec", "Records of all groups that could not be written to a DLQ.", lost
+    )
 
 
 def of_transactions(broker: Broker) -> Iterator[Metric | None]:

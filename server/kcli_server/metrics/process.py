@@ -19,13 +19,13 @@ MAX_CLIENT_KINDS = 100  # the rarer ones are counted together as OTHER
 OTHER = "other"
 CONTROLLER_SERVER = "kafka.server:type=ControllerServer"
 DISK_COUNTERS = {  # by their names in /proc/self/io
-    "read_bytes": "Bytes that this process made disks read.",
-    "write_bytes": "Bytes that this process made disks write.",
+    "read_bytes": "Bytes that this process read from disk.",
+    "write_bytes": "Bytes that this process wrote to disk.",
     "cancelled_write_bytes": "Bytes that were deleted before they were written to a disk.",
-    "rchar": "Bytes that this process read, also from the page cache.",
-    "wchar": "Bytes that this process wrote, also to the page cache.",
-    "syscr": "System calls of this process that read.",
-    "syscw": "System calls of this process that wrote.",
+    "rchar": "Bytes that this process read, including from the page cache.",
+    "wchar": "Bytes that this process wrote, including to the page cache.",
+    "syscr": "Read system calls of this process.",
+    "syscw": "Write system calls of this process.",
 }
 
 
@@ -54,11 +54,11 @@ def of_loop(delays_ms: list[float], rates: Rates, now_ms: int) -> Iterator[Metri
     """Metrics of the event loop. It does the work of both of Apache Kafka's thread pools, so both are equally idle."""
     busy = rates.per_second("seconds of the loop", time.thread_time(), now_ms)
     idle = None if busy is None else max(1 - busy, 0.0)
-    help_ = "Share of time in which the event loop is idle; 0: it is overloaded."
+    help_ = "Fraction of time that the event loop is idle; 0: it is overloaded."
     yield gauge("kafka.network:type=SocketServer,name=NetworkProcessorAvgIdlePercent", help_, idle)
     yield gauge("kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent", help_, idle, "MeanRate")
     delays = summary(len(delays_ms), Counter(map(round, delays_ms)).items())
-    yield gauge("kcli:type=Loop,name=DelayMs", "Milliseconds by which due tasks of the event loop were late.", delays)
+    yield gauge("kcli:type=Loop,name=DelayMs", "Delay of scheduled event loop tasks, in milliseconds.", delays)
 
 
 def of_connections(

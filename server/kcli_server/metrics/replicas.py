@@ -60,30 +60,42 @@ def metrics(broker: Broker) -> Iterator[Metric | None]:
             yield None
     changes, logs = broker.replica_manager.isr_changes, broker.logs
     offline = sum(1 for log in logs if log.failed)
-    yield gauge(f"{MANAGER},name=LeaderCount", "Partitions led here.", totals.leads)
-    yield gauge(f"{MANAGER},name=PartitionCount", "Partitions with a replica here.", len(partitions))
+    yield gauge(f"{MANAGER},name=LeaderCount", "Partitions that this broker leads.", totals.leads)
+    yield gauge(f"{MANAGER},name=PartitionCount", "Partitions with a replica on this broker.", len(partitions))
     yield gauge(f"{MANAGER},name=OfflineReplicaCount", "Replicas in log directories that failed.", offline)
     yield gauge(
         f"{MANAGER},name=UnderReplicatedPartitions",
-        "Partitions led here with replicas out of sync.",
+        "Under-replicated partitions that this broker leads.",
         totals.under_replicated,
     )
     yield gauge(
-        f"{MANAGER},name=UnderMinIsrPartitionCount", "Partitions led here below min.insync.replicas.", totals.under_min
+        f"{MANAGER},name=UnderMinIsrPartitionCount",
+        "Partitions that this broker leads and that are below min.insync.replicas.",
+        totals.under_min,
     )
     yield gauge(
-        f"{MANAGER},name=AtMinIsrPartitionCount", "Partitions led here exactly at min.insync.replicas.", totals.at_min
+        f"{MANAGER},name=AtMinIsrPartitionCount",
+        "Partitions that this broker leads and that are exactly at min.insync.replicas.",
+        totals.at_min,
     )
     yield gauge(
-        f"{MANAGER},name=ReassigningPartitions", "Partitions led here that are being reassigned.", totals.moving
+        f"{MANAGER},name=ReassigningPartitions",
+        "Partitions that this broker leads and that are being reassigned.",
+        totals.moving,
     )
-    yield gauge(f"{MANAGER},name=ProducerIdCount", "Idempotent producers with a state here.", totals.producers)
-    yield counter(f"{MANAGER},name=IsrShrinksPerSec", "ISRs shrunk by leaders here.", changes.shrinks)
-    yield counter(f"{MANAGER},name=IsrExpandsPerSec", "ISRs expanded by leaders here.", changes.expands)
-    yield counter(f"{MANAGER},name=FailedIsrUpdatesPerSec", "ISR changes that the controller refused.", changes.refused)
+    yield gauge(f"{MANAGER},name=ProducerIdCount", "Idempotent producers with state on this broker.", totals.producers)
+    yield counter(
+        f"{MANAGER},name=IsrShrinksPerSec", "ISR shrinks of partitions that this broker leads.", changes.shrinks
+    )
+    yield counter(
+        f"{MANAGER},name=IsrExpandsPerSec", "ISR expansions of partitions that this broker leads.", changes.expands
+    )
+    yield counter(
+        f"{MANAGER},name=FailedIsrUpdatesPerSec", "ISR changes that the controller rejected.", changes.refused
+    )
     yield Metric(
         "kafka.server:type=ReplicaFetcherManager,name=MaxLag",
-        "Committed records that the follower with the largest lag lacks.",
+        "The largest lag of any follower on this broker, in committed records.",
         [((("clientId", "Replica"),), totals.lag)],
     )
     yield gauge(
@@ -93,7 +105,7 @@ def metrics(broker: Broker) -> Iterator[Metric | None]:
     )
     yield gauge(
         "kafka.log:type=LogFlushStats,name=LogFlushRateAndTimeMs",
-        "Milliseconds that syncs of segments took.",
+        "Time to flush a segment, in milliseconds.",
         logs.sync_times.summary(logs.syncs, broker.clock.now_ms()),
     )
     yield from _of_each(partitions, tags)
@@ -103,7 +115,11 @@ def _of_each(partitions: list[Partition], tags: list[Tags]) -> Iterator[Metric]:
     def metric(bean: str, help_: str, value: Callable[[Partition], Value]) -> Metric:
         return Metric(bean, help_, zip(tags, map(value, partitions), strict=True))
 
-    yield metric(f"{LOG},name=Size", "Bytes of the partition's log here.", lambda partition: partition.log.size)
+    yield metric(
+        f"{LOG},name=Size",
+        "Size of the partition's log on this broker, in bytes.",
+        lambda partition: partition.log.size,
+    )
     yield metric(
         f"{LOG},name=NumLogSegments", "Segments of the partition's log.", lambda partition: len(partition.log.segments)
     )
@@ -125,9 +141,9 @@ def _of_each(partitions: list[Partition], tags: list[Tags]) -> Iterator[Metric]:
         "Replicas in sync; on the leader only.",
         lambda partition: 0 if partition.leader is None else len(partition.leader.isr),
     )
-    yield metric(f"{PARTITION},name=UnderReplicated", "1: replicas are out of sync.", under_replicated)
-    yield metric(f"{PARTITION},name=UnderMinIsr", "1: fewer are in sync than min.insync.replicas.", under_min_isr)
-    yield metric(f"{PARTITION},name=AtMinIsr", "1: exactly min.insync.replicas are in sync.", at_min_isr)
+    yield metric(f"{PARTITION},name=UnderReplicated", "1 if the partition is under-replicated.", under_replicated)
+    yield metric(f"{PARTITION},name=UnderMinIsr", "1 if the ISR is smaller than min.insync.replicas.", under_min_isr)
+    yield metric(f"{PARTITION},name=AtMinIsr", "1 if the ISR has exactly min.insync.replicas replicas.", at_min_isr)
     yield metric(
         f"{PARTITION},name=LastStableOffsetLag",
         "Committed records after the last stable offset.",

@@ -12,15 +12,15 @@ from kcli_server.model.duration_histogram import DurationHistogram, DurationSumm
 
 TOPICS, REQUESTS = "kafka.server:type=BrokerTopicMetrics", "kafka.network:type=RequestMetrics"
 OF_TOPICS = (
-    ("MessagesInPerSec", "messages_in", "Records written by producers."),
-    ("BytesInPerSec", "bytes_in", "Bytes written by producers."),
-    ("BytesOutPerSec", "bytes_out", "Bytes read by consumers."),
+    ("MessagesInPerSec", "messages_in", "Records produced."),
+    ("BytesInPerSec", "bytes_in", "Bytes produced."),
+    ("BytesOutPerSec", "bytes_out", "Bytes consumed."),
     ("TotalProduceRequestsPerSec", "produces", "Batches received."),
-    ("TotalFetchRequestsPerSec", "fetches", "Reads of partitions."),
-    ("FailedProduceRequestsPerSec", "failed_produces", "Batches refused as invalid."),
-    ("FailedFetchRequestsPerSec", "failed_fetches", "Reads that failed."),
-    ("TotalShareFetchRequestsPerSec", "share_fetches", "Reads of partitions by share groups."),
-    ("FailedShareFetchRequestsPerSec", "failed_share_fetches", "Reads by share groups that failed."),
+    ("TotalFetchRequestsPerSec", "fetches", "Partition fetches."),
+    ("FailedProduceRequestsPerSec", "failed_produces", "Batches rejected as invalid."),
+    ("FailedFetchRequestsPerSec", "failed_fetches", "Failed partition fetches."),
+    ("TotalShareFetchRequestsPerSec", "share_fetches", "Partition fetches by share groups."),
+    ("FailedShareFetchRequestsPerSec", "failed_share_fetches", "Failed partition fetches by share groups."),
     (
         "TotalShareAcknowledgementRequestsPerSec",
         "share_acknowledgements",
@@ -29,7 +29,7 @@ OF_TOPICS = (
     (
         "FailedShareAcknowledgementRequestsPerSec",
         "failed_share_acknowledgements",
-        "Such acknowledgements that were refused.",
+        "Rejected acknowledgements of share group members.",
     ),
 )
 REPLICATED = (
@@ -38,10 +38,10 @@ REPLICATED = (
 )
 FETCHES = {FETCH_CONSUMER: "FetchConsumer", FETCH_FOLLOWER: "FetchFollower"}
 TIMES = (
-    ("TotalTimeMs", "total", "Milliseconds from receiving a request to its response."),
-    ("LocalTimeMs", "local", "Milliseconds of work on this node."),
-    ("RemoteTimeMs", "remote", "Milliseconds of waiting for other nodes, for records, or for members."),
-    ("ThrottleTimeMs", "throttled", "Milliseconds for which a quota throttled a client."),
+    ("TotalTimeMs", "total", "Request latency in milliseconds, from arrival to response."),
+    ("LocalTimeMs", "local", "Processing time on this node, in milliseconds."),
+    ("RemoteTimeMs", "remote", "Time spent waiting for other nodes, records or members, in milliseconds."),
+    ("ThrottleTimeMs", "throttled", "Time for which a quota throttled a client, in milliseconds."),
 )
 
 
@@ -62,7 +62,7 @@ def of_sessions(broker: Broker) -> Iterator[Metric]:
     """Metrics of fetch sessions and share sessions."""
     shares = list(broker.share_partitions.sessions)
     name = "kafka.server:type=FetchSessionCache,name=IncrementalFetchSessionEvictionsPerSec"
-    yield counter(name, "Fetch sessions removed to make room for others.", broker.fetch_sessions.evicted)
+    yield counter(name, "Fetch sessions evicted from the cache.", broker.fetch_sessions.evicted)
     for bean, help_, value in (
         ("FetchSessionCache,name=NumIncrementalFetchSessions", "Fetch sessions.", len(broker.fetch_sessions)),
         ("ShareSessionCache,name=ShareSessionsCount", "Share sessions.", len(shares)),
@@ -106,7 +106,7 @@ def of_requests(broker: Broker, delays_ms: list[float]) -> Iterator[Metric]:
     queued = summary(len(delays_ms), Counter(map(round, delays_ms)).items())
     yield Metric(
         f"{REQUESTS},name=RequestQueueTimeMs",
-        "Milliseconds by which the event loop is late; requests wait as long.",
+        "Event loop delay in milliseconds, which adds to request latency.",
         [((("request", title),), queued) for title in dict.fromkeys(title for title, _, _ in requests)],
     )
 

@@ -46,9 +46,9 @@ class AuthenticatedNetwork:
             try:
                 await self._log_in(connection, self._way.mechanism, host)
             except BaseException as e:
-                connection.close("it is not logged in")
+                connection.close("it is not authenticated")
                 if isinstance(e, SecurityError):
-                    raise Unreachable(f"{host}:{port} refuses this node's log-in: {e.message}") from e
+                    raise Unreachable(f"{host}:{port} rejected this node's authentication: {e.message}") from e
                 raise
         return protocol
 
@@ -74,7 +74,7 @@ class AuthenticatedNetwork:
             challenge = answer.auth_bytes
             if answer.session_lifetime_ms:
                 end_s = answer.session_lifetime_ms / 1000 * USED_LIFETIME
-                connection.loop.call_later(end_s, connection.close, "its log-in was about to expire")
+                connection.loop.call_later(end_s, connection.close, "its SASL session was about to expire")
 
 
 def _next(conversation: Conversation, challenge: bytes) -> bytes | None:

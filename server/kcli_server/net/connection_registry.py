@@ -94,15 +94,15 @@ class ConnectionRegistry:
         """
         limits, name = self.limits, connection.listener
         if len(self._idle_sweeps) + len(self._waiting) >= limits.connections_with_files and not protected:
-            why = f"its {limits.connections_with_files} connections leave no more open files (ulimit -n)"
-            self.complain(f"refused a connection from {connection.host}: {why}")
+            why = f"its {limits.connections_with_files} connections exhaust the open file limit (ulimit -n)"
+            self.complain(f"rejected a connection from {connection.host}: {why}")
             return False
         reached = self._reached_limit(name, protected=protected)
         if reached is None:
             return self._register(connection, protected=protected)
         if len(self._waiting) >= WAITING_CONNECTIONS:
             self.complain(
-                f"refused a connection from {connection.host}: {reached} reached, and {len(self._waiting)} wait"
+                f"rejected a connection from {connection.host}: {reached} reached, and {len(self._waiting)} are waiting"
             )
             return False
         self.complain(f"a connection from {connection.host} waits: {reached} reached")
@@ -125,7 +125,7 @@ class ConnectionRegistry:
         limits = self.limits
         limit = limits.max_connections_per_ip_overrides.get(connection.host, limits.max_connections_per_ip)
         if self._per_host[connection.host] >= limit:
-            self.complain(f"refused a connection from {connection.host}: max.connections.per.ip={limit} reached")
+            self.complain(f"rejected a connection from {connection.host}: max.connections.per.ip={limit} reached")
             return False
         self._idle_sweeps[connection] = 0
         self._per_host[connection.host] += 1
@@ -160,7 +160,7 @@ class ConnectionRegistry:
         """How long to keep a new connection, without serving it, before it is closed, or 0 if it is served."""
         seconds = self._seconds_to_hold(connection.host)
         if seconds:
-            self.complain(f"refused a connection from {connection.host}: its connection_creation_rate is reached")
+            self.complain(f"rejected a connection from {connection.host}: its connection_creation_rate is reached")
         return seconds
 
     def seconds_to_wait(self, connection: RegisteredConnection) -> float:

@@ -171,7 +171,9 @@ class NodeClient:
         theirs = self._versions.get(api_key, (0, -1))
         version = min(high, theirs[1], high if max_version is None else max_version)
         if version < max(low, theirs[0]):
-            raise Rejected(ErrorCode.UNSUPPORTED_VERSION, f"{self} has no version of API {api_key} that we know.")
+            raise Rejected(
+                ErrorCode.UNSUPPORTED_VERSION, f"{self} supports no version of API {api_key} that this node supports."
+            )
         return version
 
     async def _get_connection(self) -> "NodeConnection":
@@ -226,8 +228,8 @@ class NodeClient:
             raise
         assert isinstance(response, ApiVersionsResponse)
         if response.error_code != ErrorCode.NONE:
-            connection.close("it refuses ApiVersions")
-            raise Unreachable(f"{self} answers ApiVersions with error {response.error_code}")
+            connection.close("it rejects ApiVersions")
+            raise Unreachable(f"{self} responded to ApiVersions with error {response.error_code}")
         self._versions = {row.api_key: (row.min_version, row.max_version) for row in response.api_keys}
 
 
@@ -323,7 +325,7 @@ class NodeConnection(asyncio.BufferedProtocol):
             while not self.lost and self._receive_one():
                 pass
         except Malformed as e:
-            self.close(f"an answer that cannot be read: {e.message}")
+            self.close(f"a malformed response: {e.message}")
 
     # receiving
 
@@ -379,7 +381,7 @@ class NodeConnection(asyncio.BufferedProtocol):
             response = wire.decode_response(api_key, version, frame, at)
         except Malformed as e:
             if not future.done():
-                future.set_exception(Unreachable(f"an answer that cannot be read: {e.message}", sent=True))
+                future.set_exception(Unreachable(f"a malformed response: {e.message}", sent=True))
             raise
         if not future.done():
             future.set_result(response)

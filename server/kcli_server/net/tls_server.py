@@ -82,10 +82,10 @@ class TlsServer:
                 await self._loop.connect_accepted_socket(self._make, accepted, ssl=self._tls.context())
         except asyncio.CancelledError:
             if not self._closed:
-                self._complain(host, f"{HANDSHAKES} TLS handshakes are in progress, and its was the oldest")
+                self._complain(host, f"{HANDSHAKES} TLS handshakes are in progress, and this one was the oldest")
         except ssl.SSLError as e:
             # Log first: the reason must be in the log when the client learns that it was refused.
-            self._complain(host, f"no TLS handshake: {handshake_errors.reason(e)}")
+            self._complain(host, f"TLS handshake failed: {handshake_errors.reason(e)}")
             _send_alerts(duplicate, alerts)
         except TimeoutError:
             self._complain(host, f"no TLS handshake within {HANDSHAKE_SECONDS} s")

@@ -155,8 +155,8 @@ def _check_no_orphaned_topics(log: PartitionLog, logs: LogManager) -> None:
     folder = logs.any_partition()
     if folder is not None:
         raise UnusableDirectory(
-            f"{folder} is of a topic, and the metadata log in {log.path}, which would know it, is empty. Is the disk"
-            " that had the metadata log mounted? A new cluster begins where no such folders are."
+            f"{folder} belongs to a topic, but the metadata log in {log.path} is empty. Is the disk with the metadata "
+            "log mounted? A new cluster needs log directories without partitions."
         )
 
 
@@ -189,9 +189,9 @@ def _log_bytes(disk: Disk, folder: str) -> int:
 def _warn_of_removed_bytes(log: PartitionLog, removed_bytes: int) -> None:
     """Warn that unreadable records were removed. After a crash, nobody relies on them; else the log was damaged."""
     logger.warning(
-        "the metadata log in %s cannot be read beyond offset %d: its last %d bytes are cut off. Other controllers have "
-        "them, and this node gets them from there: keep those up until it has. If this is the only one, and more is "
-        "missing than the last moment before a crash, stop it and restore a copy of the log.",
+        "the metadata log in %s cannot be read beyond offset %d: its last %d bytes are truncated. Keep the other "
+        "controllers running until this node has fetched them again. If this is the only controller, and more is "
+        "missing than the last moment before a crash, stop it and restore the log from a backup.",
         log.path, log.leo, removed_bytes,
     )  # fmt: skip
 

@@ -48,9 +48,9 @@ class PromisedEnd:
     def log_damage(self, node: NodeId, log: LogView) -> None:
         """Report a log that lacks records on which others rely."""
         logger.error(
-            "The metadata log of node %d ends at offset %d, and others count on it up to %d: it is damaged. This node "
-            "does not stand for election until it has the rest from another controller, so keep those up. If none has "
-            "it, remove %s and start again: the latest changes of the cluster are then lost.",
+            "The metadata log of node %d is corrupt: it ends at offset %d, but was acknowledged up to %d. This node "
+            "will not stand for election until it has fetched the rest, so keep the other controllers running. If "
+            "none has it, remove %s and restart, which loses the latest metadata changes.",
             node, log.end_offset, log.promised.offset, self._path,
         )  # fmt: skip
 

@@ -31,17 +31,17 @@ class QuorumWarnings:
             return
         self._say(
             "voters",
-            f"controller.quorum.voters of node {self._me.id} names {_listed(configured)}, but node {change.leader_id}, "
-            f"which leads the quorum, has {_listed(actual)}: make it the same on all nodes, and restart those that "
-            f"were wrong.",
+            f"controller.quorum.voters of node {self._me.id} lists {_listed(configured)}, but the quorum leader, node "
+            f"{change.leader_id}, has {_listed(actual)}: make it the same on all nodes, and restart those that were "
+            "wrong.",
         )
 
     def elected(self, electorate: Collection[NodeId], configured: Collection[NodeId]) -> None:
         """`electorate` elected the last leader in this node's log; empty if the log does not say."""
         if electorate and sorted(electorate) != sorted(configured):
             logger.warning(
-                "controller.quorum.voters of node %d names %s, and %s elected the last leader of its metadata log: now "
-                "a leader needs a majority of both, so start enough of either.",
+                "controller.quorum.voters of node %d lists %s, but %s elected the last leader of its metadata log: a "
+                "leader now needs a majority of both sets, so start enough nodes of each.",
                 self._me.id,
                 _listed(configured),
                 _listed(electorate),
@@ -52,8 +52,8 @@ class QuorumWarnings:
         if leader not in configured and "voters" not in self._said:
             self._say(
                 "voters",
-                f"controller.quorum.voters of node {self._me.id} names {_listed(configured)}, and node {leader}, which "
-                f"leads the quorum, is not one of them: make it the same on all nodes, and restart the wrong ones.",
+                f"controller.quorum.voters of node {self._me.id} lists {_listed(configured)}, but not the quorum "
+                f"leader, node {leader}: make it the same on all nodes, and restart those that were wrong.",
             )
 
     def voters(self, registered: Voter | None) -> None:
@@ -64,8 +64,8 @@ class QuorumWarnings:
         voter, own = uuid_text(registered.key.directory_id), uuid_text(self._me.directory_id)
         self._say(
             "directory",
-            f"The voter {self._me.id} of this quorum has the directory {voter}, and this node has {own}: it "
-            f"was formatted anew, and only observes. Make it a voter with `kcli metadata-quorum remove-controller "
+            f"The voter {self._me.id} of this quorum has the directory {voter}, but this node has {own}: it was "
+            "reformatted, and is only an observer. Make it a voter with `kcli metadata-quorum remove-controller "
             f"--controller-id {self._me.id} --controller-directory-id {voter}` and then add-controller.",
         )
 
@@ -78,8 +78,8 @@ class QuorumWarnings:
             two = " and ".join(sorted(uuid_text(replica.directory_id) for replica in latest))
             self._say(
                 f"twins {replica.id}",
-                f"Two nodes say that they are node {replica.id}, with the directories {two}: as a voter the first of "
-                f"them counts. Stop one of them; if both are needed, format it anew with a node.id of its own.",
+                f"Two nodes claim to be node {replica.id}, with the directories {two}; the first one is the voter. "
+                "Stop one of them; if you need both, reformat it with a unique node.id.",
             )
         self._seen[replica.id] = (*latest[-1:], replica)
 

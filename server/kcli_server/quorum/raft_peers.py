@@ -74,8 +74,9 @@ class RaftPeers:
         if address not in self._reported_foreign:
             self._reported_foreign.add(address)
             logger.error(
-                "The controller at %s:%d belongs to another cluster than this node, which was formatted for %s: set "
-                "controller.quorum.voters or controller.quorum.bootstrap.servers right, or format this node for it.",
+                "The controller at %s:%d belongs to a different cluster than this node, which was formatted for %s: "
+                "correct controller.quorum.voters or controller.quorum.bootstrap.servers, or format this node for "
+                "that cluster.",
                 *address,
                 self._cluster_id,
             )

@@ -67,7 +67,7 @@ class RegistryAccess:
         host = _requested_host(request)
         advertised_hosts = (listener.host.lower() for listener in config.advertised_listeners)
         if not (host in ("", "localhost", *advertised_hosts) or host.endswith(_LOCAL_DOMAINS) or _ip_address(host)):
-            message = f"{host} is not an address of this registry, which has no login. Use localhost"
+            message = f"{host} is not an address of this registry, which has no authentication. Use localhost"
             raise RegistryError(Code.FORBIDDEN, message)
 
     async def principal(self, request: HttpRequest) -> str:
@@ -79,7 +79,7 @@ class RegistryAccess:
             return f"User:{await self._user(listener, request)}"
         except LoginRefused as refusal:
             if "authorization" in request.headers:  # some clients send it only after a first refusal
-                logger.info("schema registry: no log-in of %s: %s", request.host, refusal)
+                logger.info("schema registry: authentication of %s failed: %s", request.host, refusal)
                 await asyncio.sleep(listener.failure_delay_ms / 1000)
             raise RegistryError(Code.UNAUTHORIZED, "Unauthorized") from refusal
 
@@ -90,7 +90,7 @@ class RegistryAccess:
             principal, java_address(host), operation, Resource.TOPIC, TOPIC
         ):
             return
-        message = f"{principal} lacks the right {operation.name.title()} on the topic {TOPIC}"
+        message = f"{principal} lacks the permission {operation.name.title()} on the topic {TOPIC}"
         logger.info("schema registry: %s", message)
         raise RegistryError(Code.FORBIDDEN, message)
 
@@ -105,13 +105,13 @@ class RegistryAccess:
         try:
             return (await listener.tokens.owner(credentials.strip(), self._broker.clock.timestamp_ms() / 1000)).name
         except (bearer_tokens.TokenRefused, SecurityError) as error:
-            raise LoginRefused(f"its token is refused: {error}") from error
+            raise LoginRefused(f"its token is rejected: {error}") from error
 
     async def _password_user(self, listener: ListenerAccess, credentials: str) -> str:
         try:
             user, _, password = base64.b64decode(credentials).decode().partition(":")
         except ValueError as error:
-            raise LoginRefused("its name and password are not UTF-8 in base64") from error
+            raise LoginRefused("its username and password are not base64-encoded UTF-8") from error
         for mechanism in scram.MECHANISMS:
             if mechanism in listener.mechanisms and await self._matches(mechanism, user, password.encode()):
                 return user
@@ -175,8 +175,8 @@ def _protecting_listener(broker: Broker) -> ListenerAccess | None:
     listener = next(filter(None, map(security.access, names)), None)
     if listener is not None and listener.mechanisms and listener.mechanisms.keys().isdisjoint(_MECHANISMS):
         raise SecurityError(
-            f"Nobody could log in to the schema registry: listener {listener.listener} has none of "
+            f"No client could authenticate to the schema registry: listener {listener.listener} has none of "
             f"{', '.join(_MECHANISMS)}",
-            f"Name another listener in {SETTING}.",
+            f"Specify another listener in {SETTING}.",
         )
     return listener

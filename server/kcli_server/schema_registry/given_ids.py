@@ -38,7 +38,7 @@ class GivenIds:
                 self.highest, self.lost = fields.number_map("highestIds"), fields.number_map("lostIds")
                 self._topic_id = fields.text("topicId")
         except (OSError, Malformed) as error:
-            logger.warning("%s cannot be read, and is written anew: %s", self._path, error)
+            logger.warning("%s cannot be read, and will be rewritten: %s", self._path, error)
         self._saved_content = self._content()
 
     def note_ids(self, ids_by_context: Mapping[str, int]) -> None:
@@ -53,7 +53,7 @@ class GivenIds:
         if self._topic_id not in (None, topic_id) and self.highest:
             self.note_deletion()
             logger.error(
-                "_schemas was deleted with all schemas: its topic id is %s, and was %s. Records that name them cannot "
+                "_schemas was deleted with all schemas: its topic id is %s, and was %s. Records that use them cannot "
                 "be decoded until they are imported again. New schemas get ids above these, by context: %s",
                 topic_id,
                 self._topic_id,

@@ -77,7 +77,9 @@ class PrincipalRules:
         while at < len(text):
             rule = _RULE.match(text, at)
             if rule is None or rule.end() == at:
-                advice = "A rule is DEFAULT, or RULE:pattern/replacement/, with followed by L or U to change the case."
+                advice = (
+                    "A rule is DEFAULT, or RULE:pattern/replacement/, optionally followed by L or U to change the case."
+                )
                 raise SecurityError(f"ssl.principal.mapping.rules: no rule begins at: {text[at:]}", advice)
             default, pattern, replacement, case = rule.groups()
             try:

@@ -21,6 +21,6 @@ def reason(error: ssl.SSLError) -> str:
         has_utc = hasattr(parsed, "not_valid_after_utc")  # since cryptography 42
         valid_until = parsed.not_valid_after_utc if has_utc else parsed.not_valid_after
         name = certificate_names.name(certificate)
-        return f"the certificate of {name} is refused: {why} (it ends on {valid_until:%Y-%m-%d})"
+        return f"the certificate of {name} is rejected: {why} (valid until {valid_until:%Y-%m-%d})"
     except ValueError:
-        return f"a certificate that cannot be read is refused: {why}"
+        return f"an unreadable certificate is rejected: {why}"

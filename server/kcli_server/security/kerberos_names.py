@@ -76,7 +76,7 @@ class KerberosNames:
 def _rule(text: str) -> Rule:
     rule = _RULE.fullmatch(text)
     if rule is None:
-        advice = "Write e.g. RULE:[1:$1@$0](.*@SALES)s/@.*//, or DEFAULT."
+        advice = "For example: RULE:[1:$1@$0](.*@SALES)s/@.*//, or DEFAULT."
         raise SecurityError(f"sasl.kerberos.principal.to.local.rules: this is not a rule: {text}", advice)
     parts, form, condition, old, new, is_global, case = rule.groups()
     try:

@@ -98,7 +98,7 @@ def listener_access(texts: Texts, listener: Listener) -> ListenerAccess:
         if entry is None:
             name = f"{PREFIX}{listener.name.lower()}.plain.sasl.jaas.config"
             raise SecurityError(
-                f"No client can log in to listener {listener.name} by PLAIN: {name} is not set",
+                f"No client can authenticate to listener {listener.name} with PLAIN: {name} is not set",
                 "Set it to the KafkaServer entry of your JAAS file: org.apache.kafka.common.security.plain."
                 'PlainLoginModule required user_ann="her password";',
             )
@@ -132,7 +132,7 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
     ):
         raise SecurityError(
             f"{JWT_VALIDATOR}={validator_class} cannot be loaded here. Without it, listener {listener.name} could "
-            "accept tokens that it refuses",
+            "accept tokens that it would reject",
             "Remove it if it is enough to check the signature, issuer, audience and times of a token.",
         )
     address = published_keys.KeySetAddress(
@@ -191,7 +191,7 @@ def _tickets(settings: Texts, listener: Listener) -> KerberosAccess:
     key_file, principal = options.get("keyTab"), options.get("principal")
     if not key_file or not principal:
         raise SecurityError(
-            f"No client can log in to listener {listener.name} by GSSAPI: there is no key for it",
+            f"No client can authenticate to listener {listener.name} with GSSAPI: no keytab is configured",
             f"Set {PREFIX}{listener.name.lower()}.gssapi.sasl.jaas.config to com.sun.security.auth.module."
             'Krb5LoginModule required useKeyTab=true storeKey=true keyTab="..." principal="kafka/HOST@REALM";',
         )
@@ -217,7 +217,8 @@ def node_login(texts: Texts, listener: Listener, mechanism_setting: str) -> Node
     ):
         name = f"{PREFIX}{listener.name.lower()}.{mechanism.lower()}.sasl.jaas.config"
         raise SecurityError(
-            f"This node cannot log in to listener {listener.name} of other nodes: {name} has no username and password",
+            f"This node cannot authenticate to listener {listener.name} of other nodes: {name} has no username and "
+            "password",
             f"Add them, as for a client, or change {mechanism_setting}.",
         )
     mechanism_settings = _for_mechanism(settings, mechanism)
@@ -248,7 +249,7 @@ def _refuse_plugins(settings: Texts, listener: Listener) -> None:
     ):
         raise SecurityError(
             f"{TRUST_MANAGER}={trust_manager} cannot be loaded here. Without it, listener {listener.name} could trust "
-            "certificates that it refuses",
+            "certificates that it would reject",
             "Remove it: certificates are checked by PKIX.",
         )
     for name, text in settings.items():
@@ -257,7 +258,7 @@ def _refuse_plugins(settings: Texts, listener: Listener) -> None:
         if plugin_setting is not None and text and text != BROKER[plugin_setting].default and not is_supported:
             raise SecurityError(
                 f"{name}={text} cannot be loaded here. Without it, listener {listener.name} could accept clients that "
-                "it refuses",
+                "it would reject",
                 "Remove it, and define users by sasl.jaas.config or SCRAM.",
             )
 
@@ -276,7 +277,7 @@ def _entry(settings: Texts, listener: Listener, mechanism: str) -> str | None:
     if "." in module and module.rpartition(".")[2] not in (*jaas.MODULES.values(), jaas.SCRAM_MODULE):
         raise SecurityError(
             f"sasl.jaas.config of listener {listener.name}: {module} cannot be loaded here. Without it, clients that "
-            "it refuses could log in",
+            "it would reject could authenticate",
             "Supported are PlainLoginModule, ScramLoginModule, OAuthBearerLoginModule and Krb5LoginModule.",
         )
     return entry

@@ -58,7 +58,7 @@ class Plain:
     def respond(self, message: bytes) -> Reply:
         parts = message.split(b"\0")
         if len(parts) != 3:
-            raise LoginRefused("its message does not consist of a name and a password")
+            raise LoginRefused("its message does not consist of a username and a password")
         identity, user, password = parts
         for name, value in (("username", user), ("password", password)):
             if not value:  # even if the account has an empty password
@@ -68,9 +68,9 @@ class Plain:
         digest = hashlib.sha256((expected or "").encode()).digest()
         is_equal = hmac.compare_digest(hashlib.sha256(password).digest(), digest)
         if expected is None or not is_equal:
-            raise LoginRefused(f"wrong name or password of {user.decode(errors='replace')[:64]!r}")
+            raise LoginRefused(f"wrong username or password for {user.decode(errors='replace')[:64]!r}")
         if identity not in (b"", user):
-            raise LoginRefused("it logs in as one user and wants to act as another", scram.OTHER_IDENTITY)
+            raise LoginRefused("its authorization id differs from its username", scram.OTHER_IDENTITY)
         return AuthenticatedUser(user.decode())
 
 
@@ -152,7 +152,7 @@ class Bearer:
             owner = await self._tokens.owner(credentials.token, self._timestamp_ms() / 1000)
         except (bearer_tokens.TokenRefused, SecurityError) as error:
             refusal = error if isinstance(error, bearer_tokens.TokenRefused) else bearer_tokens.TokenRefused(str(error))
-            self._refusal_reason, self.refusal = f"its token is refused: {refusal}", refusal.answer
+            self._refusal_reason, self.refusal = f"its token is rejected: {refusal}", refusal.answer
             return self.refusal.encode()
         if credentials.identity not in ("", owner.name):
             raise LoginRefused(

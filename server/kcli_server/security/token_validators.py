@@ -58,7 +58,7 @@ class UnsecuredTokenValidator:
         """The scopes of a token. A string is one scope, even if it contains spaces."""
         scope = claims.get(self._scope)
         if scope is not None and not isinstance(scope, str | list):
-            raise TokenRefused(f"its claim {self._scope} is neither text nor a list")
+            raise TokenRefused(f"its claim {self._scope} is neither a string nor a list")
         return [str(each).strip() for each in (scope if isinstance(scope, list) else [scope or ""])]
 
 
@@ -113,7 +113,7 @@ class SignedTokenValidator:
         names = audience if isinstance(audience, list) else [audience]
         if audience is None:
             if self._audience:
-                raise TokenRefused("it names no audience (aud)")
+                raise TokenRefused("it has no audience (aud)")
         elif not all(isinstance(name, str) for name in names) or not set(names) & set(self._audience):
             advice = "" if self._audience else "; sasl.oauthbearer.expected.audience is not set"
             raise TokenRefused(f"it is for {audience!r}{advice}")

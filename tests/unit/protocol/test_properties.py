@@ -94,7 +94,7 @@ def test_without_a_byte_order_mark_the_encoding_is_guessed_and_reported() -> Non
     ]
     assert encoding_note(rows, "f") == (
         "f:3: password (and 1 more) is read as UTF-8, and as Latin-1 by Kafka's own tools. "
-        "Letters written as \\uXXXX are the same to all."
+        "Characters escaped as \\uXXXX are read the same way everywhere."
     )
     assert encoding_note(rows[:1], "f") is None
 

@@ -102,9 +102,12 @@ def last_message(asked: scram.Challenge, without_proof: str) -> bytes:
     ("without_proof", "complaint"),
     [
         ("c=biws,r=mineyours", None),
-        ("c=biws,r=minemineyours", "repeats its nonce, as librdkafka before 2.6.1 does: update the client"),
-        ("c=biws,r=other", "the password of 'user' is right, but its last message is for another log-in"),
-        ("c=eSws,r=mineyours", "for another log-in"),
+        ("c=biws,r=minemineyours", "repeats its nonce, as librdkafka before 2.6.1 does: upgrade the client"),
+        (
+            "c=biws,r=other",
+            "the password of 'user' is correct, but the final message belongs to another authentication exchange",
+        ),
+        ("c=eSws,r=mineyours", "belongs to another authentication exchange"),
     ],
 )
 def test_other_errors_are_not_reported_as_a_wrong_password(without_proof: str, complaint: str | None) -> None:
@@ -120,7 +123,7 @@ def test_other_errors_are_not_reported_as_a_wrong_password(without_proof: str, c
 def test_a_wrong_password_is_refused() -> None:
     talk = scram.client("sha256", "user", "pen", lambda: "mine")
     challenge = scram.challenge("sha256", next(talk), lambda name, token: kept("sha256"), "yours")
-    with pytest.raises(scram.LoginRefused, match="wrong name or password of 'user'"):
+    with pytest.raises(scram.LoginRefused, match="wrong username or password for 'user'"):
         challenge.verify(talk.send(challenge.answer))
 
 

@@ -70,14 +70,14 @@ def test_the_log_names_the_owner_of_an_expired_certificate(tmp_path: Path, versi
         shake_hands(tls.client_context(client), server)
     yesterday = datetime.fromtimestamp(time.time_ns() / 1e9, UTC) - timedelta(days=1)
     assert handshake_errors.reason(refused.value) == (
-        f"the certificate of CN=till-7 is refused: certificate has expired (it ends on {yesterday:%Y-%m-%d})"
+        f"the certificate of CN=till-7 is rejected: certificate has expired (valid until {yesterday:%Y-%m-%d})"
     )
 
 
 @pytest.mark.parametrize(
     ("host", "days", "trusted", "advice"),
     [
-        ("localhost", -1, True, "must be renewed. Your settings are right"),
+        ("localhost", -1, True, "must be renewed. Your configuration is correct"),
         ("localhost", 30, True, "Check the clock of this machine."),
         ("elsewhere", 5, True, "is for other host names"),
         ("localhost", 5, False, "Set ssl.truststore.location"),

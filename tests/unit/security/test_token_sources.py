@@ -72,10 +72,10 @@ def test_a_failed_request_is_repeated(server: AuthorizationServer) -> None:
     assert TokenCache().get(settings(server.url) | patient, BY_CLIENT)
     assert not server.troubles
     server.troubles = [503] * 9
-    with pytest.raises(SecurityError, match="has an internal problem: HTTP status 503") as refused:
+    with pytest.raises(SecurityError, match="returned a server error: HTTP status 503") as refused:
         TokenCache().get(settings(server.url), BY_CLIENT)
     server.troubles = []
-    assert refused.value.advice == "Try again later, or ask its administrators."
+    assert refused.value.advice == "Try again later, or contact its administrators."
 
 
 @pytest.mark.parametrize("lasts", ["soon", "3600", None, -1, "1e400", [], "9" * 5000])
@@ -101,7 +101,7 @@ def test_a_token_that_is_still_valid_is_used_while_its_renewal_fails(server, las
 
 
 def test_a_wrong_secret_is_reported_with_the_servers_message(server: AuthorizationServer) -> None:
-    with pytest.raises(SecurityError, match="refused the request: invalid_client: wrong secret"):
+    with pytest.raises(SecurityError, match="rejected the request: invalid_client: wrong secret"):
         TokenCache().get(settings(server.url), {"clientId": CLIENT, "clientSecret": "no"})
 
 

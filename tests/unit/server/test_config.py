@@ -168,7 +168,7 @@ KRAFT = "configuration when running the KRaft controller role"
             "If process.roles contains just the 'broker' role, the node id 1 must not be included in the set of "
             f"voters {VOTERS}=Set(1)",
         ),
-        ({"controller_quorum_voters": "1@a:1,1@b:2"}, 3, f"{VOTERS} names a voter twice."),
+        ({"controller_quorum_voters": "1@a:1,1@b:2"}, 3, f"{VOTERS} lists a voter twice."),
         (
             {"listeners": "PLAINTEXT://a:1"},
             5,
@@ -344,7 +344,7 @@ def test_without_value_sources_there_are_no_providers() -> None:
     ("name", "without"),
     [
         ("create.topic.policy.class.name", "no policy checks new topics"),
-        ("alter.config.policy.class.name", "no policy checks changes of settings"),
+        ("alter.config.policy.class.name", "no policy checks config changes"),
         ("client.quota.callback.class", "the quotas that `kcli configs` shows apply"),
     ],
 )
@@ -366,8 +366,7 @@ def test_a_node_does_not_start_without_its_policy_classes(name: str, without: st
 def test_an_unsupported_authorizer_is_refused_with_an_alternative(name: str, why: str) -> None:
     assert refusal(authorizer_class_name=name) == (
         f"server.properties:7: authorizer.class.name: {name} {why}."
-        " org.apache.kafka.metadata.authorizer.StandardAuthorizer does the same, with the same settings."
-        " Without an authorizer all clients have all rights."
+        " org.apache.kafka.metadata.authorizer.StandardAuthorizer does the same, with the same configs. Without an authorizer, all clients have all permissions."
     )
 
 
@@ -383,7 +382,7 @@ def test_values_in_quotes_are_reported() -> None:
 
 
 def test_an_unknown_name_is_a_warning() -> None:
-    assert load(num_partitons="3").warnings == ("server.properties:7: unknown setting num.partitons is ignored",)
+    assert load(num_partitons="3").warnings == ("server.properties:7: unknown config num.partitons is ignored",)
 
 
 def test_super_users_have_a_type_and_semicolons_between_them() -> None:
@@ -391,7 +390,7 @@ def test_super_users_have_a_type_and_semicolons_between_them() -> None:
     authorizer = {"authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
     assert load(**authorizer, super_users="User:CN=ann,OU=x; User:bob").warnings == ()
     assert load(**authorizer, super_users="User:ann,User:bob").warnings == (
-        "server.properties:8: super.users names one user, User:ann,User:bob; several are separated by ';'",
+        "server.properties:8: super.users is read as a single user, User:ann,User:bob; separate users with ';'",
     )
     assert refusal(**authorizer, super_users="User:ann;bob") == (
         "server.properties:8: expected a string in format principalType:principalName but got bob"
@@ -402,7 +401,7 @@ def test_a_pattern_with_a_lost_backslash_is_a_warning() -> None:
     """A properties file removes one of two backslashes, as in Java."""
     assert load(ssl_principal_mapping_rules=r"RULE:CN=(\\w+)/$1/").warnings == ()
     assert load(ssl_principal_mapping_rules=r"RULE:CN=[\s]?(.*)/$1/").warnings == (
-        "server.properties:7: ssl.principal.mapping.rules has lost the backslash before 's'; write two",
+        "server.properties:7: ssl.principal.mapping.rules lost the backslash before 's'; escape it with a second one",
     )
 
 

@@ -83,8 +83,8 @@ async def test_a_cluster_does_not_begin_anew_where_its_topics_are() -> None:
     with pytest.raises(UnusableDirectory) as refused:
         await world.start()
     assert str(refused.value) == (
-        "/more/t-1 is of a topic, and the metadata log in /data/__cluster_metadata-0, which would know it, is"
-        " empty. Is the disk that had the metadata log mounted? A new cluster begins where no such folders are."
+        "/more/t-1 belongs to a topic, but the metadata log in /data/__cluster_metadata-0 is empty. Is the disk with "
+        "the metadata log mounted? A new cluster needs log directories without partitions."
     )
     assert not world.disk.locks
 

@@ -109,7 +109,7 @@ async def test_a_metadata_log_that_is_damaged_in_the_middle_says_what_is_missing
     messages = next(message for message in caplog.messages if "cannot be read beyond" in message)
     assert messages.startswith(
         "the metadata log in /data/__cluster_metadata-0 cannot be read beyond offset 16: its last "
-        f"{lost} bytes are cut off. Other controllers have them, and this node gets them from there"
+        f"{lost} bytes are truncated. Keep the other controllers running until this node has fetched them"
     )
     await world.node.stop()
 

@@ -26,8 +26,8 @@ logger = logging.getLogger(__name__)
 
 C = TypeVar("C", bound=Core)
 PARTITIONS_ADDED = (
-    "%s has %d partitions now. This broker uses %d until it restarts; from then on, most groups or transactional ids"
-    " belong to other partitions, which do not have their state"
+    "%s now has %d partitions. This broker uses %d until it restarts; after that, most groups or transactional ids "
+    "map to partitions that do not have their state"
 )
 
 

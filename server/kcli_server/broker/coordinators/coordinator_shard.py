@@ -345,7 +345,7 @@ class CoordinatorShard(Generic[C]):
             self._apply(self.core.on_timer(key, self.now()))
         except Rejected as refused:
             if self.state is ShardState.ACTIVE:
-                logger.info("%s: the timer %s will be repeated: %s", self.partition, key, refused)
+                logger.info("%s: the timer %s will be retried: %s", self.partition, key, refused)
                 self._timers.set(key, self._clock.now_ms() + RETRY_MS)
         except Exception as e:
             logger.error("%s: the timer %s failed", self.partition, key, exc_info=e)

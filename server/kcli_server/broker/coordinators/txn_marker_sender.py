@@ -179,12 +179,12 @@ class TxnMarkerSender:
             if code == ErrorCode.NONE or code in NO_DATA:
                 ending.remaining.discard(partition)
             elif code in SUPERSEDED:
-                logger.warning("%s is given up: %s answers %s", ending, partition, ErrorCode(code).name)
+                logger.warning("abandoning %s: %s returned %s", ending, partition, ErrorCode(code).name)
                 ending.dropped = True
             else:
                 again.append(partition)
                 if code not in RETRIABLE:
-                    logger.error("the marker for %s of %s was answered with error %d", partition, ending, code)
+                    logger.error("the marker for %s of %s failed with error %d", partition, ending, code)
         self._retry_later(ending, again)
         self._complete_if_all_written(ending)
 

@@ -96,7 +96,7 @@ class AssignmentsManager:
                     if row.error_code:
                         code_name = ErrorCode(row.error_code).name
                         logger.info(
-                            "the controller refused the directory of replica %s-%d: %s",
+                            "the controller rejected the directory of replica %s-%d: %s",
                             topic.topic_id,
                             row.partition_index,
                             code_name,

@@ -108,7 +108,10 @@ class BrokerLifecycle:
                 await self._wait_for_image(lambda image: unsupported_level(image.features) is not None)
         reason = unsupported_level(self._metadata.image.features)
         if reason is None:
-            return "The controller refuses this node's feature levels. `kcli features describe` shows the cluster's."
+            return (
+                "The controller rejected this node's feature levels. `kcli features describe` shows those of the "
+                "cluster."
+            )
         return f"This node is too old for its cluster, whose {reason}"
 
     def _describe_refusal(self, refused: Rejected) -> str:
@@ -119,8 +122,8 @@ class BrokerLifecycle:
         end_points = () if registered is None else registered.end_points
         address = "".join(f", at {end_point.host}:{end_point.port}" for end_point in end_points[:1])
         return (
-            f"a broker {node_id} is registered{address}, and alive. If that was this node before it died, its session "
-            f"ends within broker.session.timeout.ms; if not, give one of the two a node.id of its own."
+            f"a broker {node_id} is registered{address}, and alive. If that was this node before a crash, its session "
+            "expires within broker.session.timeout.ms; otherwise, give each node a unique node.id."
         )
 
     async def _register(self, previous_epoch: int) -> None:
@@ -217,7 +220,9 @@ class BrokerLifecycle:
                     logger.info("the controller accepts the heartbeats of broker %d again", self._node_id)
                 self._warnings.clear()
             except Rejected as e:
-                self._warn_once(f"the controller accepts no heartbeat of broker {self._node_id}, and will fence it", e)
+                self._warn_once(
+                    f"the controller does not accept the heartbeats of broker {self._node_id}, and will fence it", e
+                )
                 if e.code in NOT_REGISTERED:
                     await self._register_again()
 

@@ -157,7 +157,7 @@ class ControllerChannel:
         """One attempt. Raises Unreachable, Rejected."""
         leader = self._controller.leader_peer
         if leader is None or leader.id == self._node_id:
-            raise Unreachable("no controller is active, as far as this node knows")
+            raise Unreachable("this node knows of no active controller")
         if api_key in LONG_REQUESTS:
             name = min(FORWARD_CONNECTIONS, key=self._in_flight.__getitem__)
         else:

@@ -84,9 +84,7 @@ class ControllerRegistration:
                 if e.code != ErrorCode.NOT_CONTROLLER:
                     raise
                 if str(e) != last_warning:  # log each reason once
-                    logger.warning(
-                        "node %d waits until a majority of the controllers runs: %s", request.controller_id, e
-                    )
+                    logger.warning("node %d is waiting for a majority of the controllers: %s", request.controller_id, e)
                 last_warning = str(e)
             else:
                 return

@@ -21,7 +21,7 @@ POSSIBLE_OWN_EFFECTS: Mapping[int, tuple[ErrorCode, ...]] = {
     ApiKey.REMOVE_RAFT_VOTER: (ErrorCode.VOTER_NOT_FOUND,),
 }
 ROWS = ("topics", "responses", "results")
-WHY = "The controller was lost while it served this request: it may have been carried out. Look before you try again."
+WHY = "The controller was lost while it processed this request, which may have taken effect. Check before you retry."
 
 
 def _with_error_codes(response: Any) -> Iterator[Any]:

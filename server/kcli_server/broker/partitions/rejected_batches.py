@@ -77,5 +77,5 @@ class RejectedBatches:
         sequence, rejected_ms = remembered
         is_recent = self._clock.now_ms() - rejected_ms < REMEMBERED_MS
         if is_recent and header.base_sequence > sequence and header.producer_id not in producers:
-            raise out_of_order(header, f"{sequence} (refused a moment ago, and still to come)")
+            raise out_of_order(header, f"{sequence} (recently rejected, and not yet retried)")
         del self._lowest[key]  # the missing batch has arrived, or its producer has given up

@@ -148,7 +148,7 @@ class AlterPartitionManager:
             del self._proposals[key]
             return True
         self.refused += 1
-        logger.info("the controller refused the ISR %s of %s: %s", sorted(proposal.isr), partition, code.name)
+        logger.info("the controller rejected the ISR %s of %s: %s", sorted(proposal.isr), partition, code.name)
         if code in REFUSED:
             del self._proposals[key]
             if _is_pending(*sent):

@@ -324,7 +324,7 @@ class ReplicaFetcher:
             self._pause(key)
             return True
         if isinstance(remaining_effect, BackOff):
-            logger.debug("broker %d answers %s with error %d", self.leader, partition, row.error_code)
+            logger.debug("broker %d responded for %s with error %d", self.leader, partition, row.error_code)
             self._back_off(key)
             return False
         self._failures.pop(key, None)

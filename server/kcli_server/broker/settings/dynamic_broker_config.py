@@ -68,7 +68,7 @@ class DynamicBrokerConfig:
                 if reason is None and setting is not None and not setting.honoured:
                     reason = setting.doc
                 if reason is not None:
-                    warnings[key] = f"{key} was set while brokers run, and has no effect here: {reason}"
+                    warnings[key] = f"the dynamic config {key} has no effect here: {reason}"
         for key, warning in warnings.items():
             if self._ineffective.get(key) != warning:
                 logger.warning("%s", warning)

@@ -51,7 +51,10 @@ class ListenerSecurity:
         if open_listeners := [
             str(listener) for listener in config.listeners if not listener.of_this_machine and self._is_open(listener)
         ]:
-            message = "anybody who reaches %s may use it anonymously: it requires neither log-in nor certificate"
+            message = (
+                "anyone who can reach %s can use it anonymously: it requires neither SASL authentication nor a client "
+                "certificate"
+            )
             logger.warning(message, ", ".join(open_listeners))
         self.to_controllers = self._network_to(config.controller_listener_names[0], TO_CONTROLLERS)
         try:
@@ -128,8 +131,8 @@ class ListenerSecurity:
         sasl = config.protocols.get(config.controller_listener_names[0], "PLAINTEXT").startswith("SASL")
         if config.is_controller and has_peers and sasl and mechanism in scram.MECHANISMS:
             raise SecurityError(
-                f"{TO_CONTROLLERS}={mechanism}: controllers cannot log in to one another by SCRAM, as they know no "
-                "password before they have a leader",
+                f"{TO_CONTROLLERS}={mechanism}: controllers cannot authenticate to one another with SCRAM, because "
+                "credentials are unavailable until they have elected a leader",
                 "Use PLAIN for the controllers' listener, or SSL with client certificates.",
             )
 
@@ -141,7 +144,7 @@ class ListenerSecurity:
             raise SecurityError(
                 f"{BETWEEN_BROKERS} must be included in sasl.enabled.mechanisms when SASL is used for inter-broker "
                 "communication",
-                f"Listener {listener} takes {', '.join(access.mechanisms)}, and not {mechanism}.",
+                f"Listener {listener} supports {', '.join(access.mechanisms)}, but not {mechanism}.",
             )
 
     def _network_to(self, listener: str, mechanism_setting: str) -> Network:

@@ -112,7 +112,10 @@ class DeadLetterWriter:
             return read, await run_in_thread(self._workers, READS, decode)
         except (Rejected, OSError) as error:
             logger.warning(
-                "Dead letters of %s have no copies of records from offset %d on: %s", partition, offsets.start, error
+                "DLQ records of %s lack the original key and value from offset %d on: %s",
+                partition,
+                offsets.start,
+                error,
             )
             return offsets, {}
 
@@ -158,12 +161,12 @@ class DeadLetterWriter:
                     return None
                 counts.failed_requests += 1
                 if code not in RETRIABLE:
-                    return f"{dead_letter_topic.name} refuses them: {message or code.words}"
+                    return f"{dead_letter_topic.name} rejects them: {message or code.words}"
                 obstacle = f"{topic.name}-{index} is not available ({code.name})"
             if attempt == SILENT_ATTEMPTS and self._is_new_reason(source.group_id, obstacle):
                 logger.warning(
-                    "Dead letters of share group %s wait, because %s. They are written when it is back. If hundreds "
-                    "wait, the group gets no more records of their partition.",
+                    "DLQ records of share group %s are delayed because %s. They will be retried. If hundreds are "
+                    "pending, the group gets no more records from their partition.",
                     source.group_id,
                     obstacle,
                 )

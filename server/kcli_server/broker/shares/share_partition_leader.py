@@ -265,7 +265,7 @@ class SharePartitionLeader:
             try:
                 await self._write_dead_letters(self.group_id, self.partition, dead_records)
             except Exception as e:
-                logger.error("Dead letters of %s are lost", self, exc_info=e)
+                logger.error("DLQ records of %s are lost", self, exc_info=e)
             self._write(self.deliveries.archive(dead_records), None)
         self._writing_letters = None
         self._close_if_retired()

@@ -50,7 +50,7 @@ class DescriptionUse(StrEnum):
     STORED = "set-success", "Topology descriptions of streams groups that members sent"
     READ = "get-success", "Topology descriptions of streams groups that were read"
     DELETED = "delete-success", "Topology descriptions of streams groups that were deleted"
-    EXPIRED = "cleanup-eligible", "Topology descriptions of streams groups that went with the group's last offset"
+    EXPIRED = "cleanup-eligible", "Topology descriptions of streams groups that expired with the group's last offset"
 
 
 def pause_ms(requests: int) -> int:

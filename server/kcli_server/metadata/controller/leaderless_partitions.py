@@ -25,7 +25,10 @@ def explain_leaderless(image: Image, keys: Iterable[PartitionKey]) -> list[str]:
 def describe_chosen_leaders(image: Image, leaders: Mapping[PartitionKey, NodeId]) -> str:
     """The result of an unclean recovery."""
     names = [f"{image.topic_names[key[0]]}-{key[1]} (broker {leader})" for key, leader in leaders.items()]
-    return f"the longest log leads, since no replica was sure to have all records, for {summarize_names(names)}"
+    return (
+        "elected the replica with the longest log, since none was guaranteed to have all records, for "
+        f"{summarize_names(names)}"
+    )
 
 
 def _reason(image: Image, partition: Partition) -> str:
@@ -42,13 +45,16 @@ def _reason(image: Image, partition: Partition) -> str:
             "restart the broker"
         )
     if not have_all_records:
-        return f"all replicas stopped uncleanly, and the longest log is to lead; start {_brokers(unavailable)}"
+        return (
+            "all replicas shut down uncleanly, and the one with the longest log will be elected; start "
+            f"{_brokers(unavailable)}"
+        )
     if len(unavailable) > 1:
-        return f"only {_brokers(unavailable)} are sure to have all records, and they are down; start one of them"
+        return f"only {_brokers(unavailable)} are guaranteed to have all records, and they are down; start one of them"
     broker = image.brokers.get(unavailable[0])
     if broker is not None and broker.in_controlled_shutdown and not broker.fenced:
-        return f"only broker {unavailable[0]} is sure to have all records, and it is stopping"
-    return f"only broker {unavailable[0]} is sure to have all records, and it is down; start it"
+        return f"only broker {unavailable[0]} is guaranteed to have all records, and it is stopping"
+    return f"only broker {unavailable[0]} is guaranteed to have all records, and it is down; start it"
 
 
 def _brokers(ids: Sequence[NodeId]) -> str:

@@ -16,7 +16,7 @@ EXTENSIONS: Table = table(
              "After a broker's connection is lost, the controller waits this long before it checks the broker.",
              LOW, HONOURED),
         words("fast.paths.off", (), EachOf(*FAST_PATHS, *FORMER_FAST_PATHS),
-              "Fast paths to disable, for measuring them or for finding a fault.", LOW, HONOURED),
+              "Fast paths to disable, for benchmarking or debugging.", LOW, HONOURED),
         text("metrics.listener", "", AddressOrNone(),
              "The HTTP address (host:port) of /metrics, /healthz and /readyz.", LOW, HONOURED),
         text("schema.registry.listener", "", AddressOrNone(),

@@ -167,7 +167,7 @@ def _versions_with_id(call: Call) -> list[Version]:
     if versions := call.state.versions_with_id(context, schema_id):
         return versions
     if 0 < schema_id <= call.state.lost_ids.get(context, 0):
-        message = f"Schema {schema_id} not found: the topic _schemas was deleted after this id had been given"
+        message = f"Schema {schema_id} not found: the topic _schemas was deleted after this id was assigned"
         raise RegistryError(Code.SCHEMA_NOT_FOUND, message)
     raise errors.schema_not_found(schema_id)
 

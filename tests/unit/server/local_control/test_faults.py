@@ -253,9 +253,10 @@ async def test_an_error_that_cannot_be_true_is_not_sent(tmp_path, caplog) -> Non
     async with InterceptedNode(tmp_path) as world:
         faults = [world.fault(error=error, for_real=True) for error in ("NOT_LEADER_OR_FOLLOWER", "PRODUCER_FENCED")]
         assert (await failures(world, 2), [fault.fired for fault in faults]) == ("..", [0, 0])
-    assert [message for message in caplog.messages if "cannot be true" in message] == [
-        "Fault 1 does not fire, as its error cannot be true: orders-0 has no other replica in its ISR",
-        "Fault 2 does not fire, as its error cannot be true: the request has no transactional id",
+    assert [message for message in caplog.messages if "is impossible" in message] == [
+        "Fault 1 does not fire, because the condition of its error is impossible: orders-0 has no other replica in "
+        "its ISR",
+        "Fault 2 does not fire, because the condition of its error is impossible: the request has no transactional id",
     ]
 
 

@@ -91,7 +91,7 @@ def test_damaged_meta_properties_are_not_mistaken_for_an_old_version() -> None:
     node = Node()
     node.disk.replace(f"{ONE}/meta.properties", b"")
     assert refusal(lambda: node.made().claim(1)) == (
-        "/one/meta.properties is damaged: it names neither a version nor a node. Restore it from a copy."
+        "/one/meta.properties is corrupt: it contains neither a version nor a node id. Restore it from a backup."
     )
 
 
@@ -140,6 +140,6 @@ def test_a_directory_restored_from_a_backup_is_reported(caplog: pytest.LogCaptur
     node.disk.replace(f"{TWO}/.kafka_cleanshutdown", older)
     node.started()
     assert caplog.messages == [
-        "log directory /two was closed before the last run of this node. If it was restored from a backup, what was"
-        " written since then is missing, unless other brokers have it."
+        "log directory /two was closed before the last run of this node. If it was restored from a backup, later "
+        "records are missing, unless other brokers have them."
     ]

@@ -57,10 +57,10 @@ def test_a_change_is_checked_together_with_the_other_settings(node: NodeConfig) 
 def test_changes_that_cannot_be_applied_are_rejected_with_a_reason(node: NodeConfig) -> None:
     controller = RandomController(0)
     assert refusal(node, controller, "1", listeners="PLAINTEXT://localhost:9092") is None, "no change"
-    assert "those that it was started with" in (
+    assert "listeners are fixed at startup" in (
         refusal(node, controller, "1", listeners="PLAINTEXT://localhost:1") or ""
     )
-    assert "no names of hosts: db1" in (refusal(node, controller, "", max_connections_per_ip_overrides="db1:5") or "")
+    assert "not host names: db1" in (refusal(node, controller, "", max_connections_per_ip_overrides="db1:5") or "")
 
 
 def test_a_broker_ignores_stored_settings_that_it_would_have_rejected(node: NodeConfig) -> None:

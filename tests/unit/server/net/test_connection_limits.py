@@ -275,7 +275,7 @@ def test_connections_are_refused_before_logs_run_out_of_open_files(caplog: pytes
         assert [world.connect().closed for _ in range(3)] == [False, False, True]
 
     run(main)
-    assert "its 2 connections leave no more open files (ulimit -n)" in caplog.text
+    assert "its 2 connections exhaust the open file limit (ulimit -n)" in caplog.text
 
 
 async def test_a_connection_beyond_the_rate_of_its_address_is_closed_after_a_delay() -> None:

@@ -147,7 +147,7 @@ def test_a_client_without_tls_is_reported_in_one_line(said: bytes, tmp_path: Pat
         writer.close()
 
     (line,) = serve(tmp_path, main)
-    assert line.startswith(f"{CLOSED}no TLS handshake: ")  # and why, in OpenSSL's words
+    assert line.startswith(f"{CLOSED}TLS handshake failed: ")  # and why, in OpenSSL's words
 
 
 @pytest.mark.parametrize(
@@ -169,7 +169,7 @@ def test_an_invalid_certificate_is_refused(store: str, why: str, tmp_path: Path)
         writer.close()
 
     (line,) = serve(tmp_path, main)
-    assert line.startswith(f"{CLOSED}no TLS handshake: the certificate of CN=ann is refused: {why} (it ends on ")
+    assert line.startswith(f"{CLOSED}TLS handshake failed: the certificate of CN=ann is rejected: {why} (valid until ")
 
 
 def test_port_checks_are_not_logged(tmp_path: Path) -> None:

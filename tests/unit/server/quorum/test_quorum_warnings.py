@@ -21,7 +21,7 @@ def test_other_voters_than_the_leaders(caplog: pytest.LogCaptureFixture) -> None
     for _ in range(2):
         warnings.led(led(1, 1, 2, 3), ids(3, 2))
     assert caplog.messages == [
-        "controller.quorum.voters of node 3 names 2, 3, but node 1, which leads the quorum, has 1, 2, 3: make it the "
+        "controller.quorum.voters of node 3 lists 2, 3, but the quorum leader, node 1, has 1, 2, 3: make it the "
         "same on all nodes, and restart those that were wrong."
     ]
     warnings.led(led(1, 1, 2, 3), ids(1, 2, 3))
@@ -34,8 +34,8 @@ def test_voters_that_changed_since_the_last_election(caplog: pytest.LogCaptureFi
     for electorate in (ids(), ids(1), ids(1, 2, 3)):
         warnings.elected(electorate, ids(1))
     assert caplog.messages == [
-        "controller.quorum.voters of node 1 names 1, and 1, 2, 3 elected the last leader of its metadata log: now a "
-        "leader needs a majority of both, so start enough of either."
+        "controller.quorum.voters of node 1 lists 1, but 1, 2, 3 elected the last leader of its metadata log: a "
+        "leader now needs a majority of both sets, so start enough nodes of each."
     ]
 
 
@@ -44,8 +44,8 @@ def test_a_leader_that_is_not_a_configured_voter(caplog: pytest.LogCaptureFixtur
     for leader in (1, 1, 3):
         warnings.began(NodeId(leader), ids(3))
     assert caplog.messages == [
-        "controller.quorum.voters of node 3 names 3, and node 1, which leads the quorum, is not one of them: make it "
-        "the same on all nodes, and restart the wrong ones."
+        "controller.quorum.voters of node 3 lists 3, but not the quorum leader, node 1: make it the same on all "
+        "nodes, and restart those that were wrong."
     ]
 
 
@@ -55,8 +55,7 @@ def test_a_directory_that_is_not_the_voters(caplog: pytest.LogCaptureFixture) ->
         warnings.voters(voter(3))
     old, new = uuid_text(key(3).directory_id), uuid_text(key(9).directory_id)
     assert caplog.messages == [
-        f"The voter 3 of this quorum has the directory {old}, and this node has {new}: it was formatted anew, and only "
-        f"observes. Make it a voter with `kcli metadata-quorum remove-controller --controller-id 3 "
+        f"The voter 3 of this quorum has the directory {old}, but this node has {new}: it was reformatted, and is only an observer. Make it a voter with `kcli metadata-quorum remove-controller --controller-id 3 "
         f"--controller-directory-id {old}` and then add-controller."
     ]
 
@@ -77,8 +76,8 @@ def test_two_nodes_with_one_id(caplog: pytest.LogCaptureFixture) -> None:
             warnings.fetched(replica)
     a, b = sorted((uuid_text(key(2).directory_id), uuid_text(twin.directory_id)))
     assert caplog.messages == [
-        f"Two nodes say that they are node 2, with the directories {a} and {b}: as a voter the first of them counts. "
-        f"Stop one of them; if both are needed, format it anew with a node.id of its own."
+        f"Two nodes claim to be node 2, with the directories {a} and {b}; the first one is the voter. Stop one of "
+        "them; if you need both, reformat it with a unique node.id."
     ]
 
 

@@ -159,7 +159,7 @@ def test_valid_schemas(schema_type, schema) -> None:
         (AVRO, '{"type": "int", "note": "\\ud800"}', "surrogates not allowed"),
         (AVRO, "[" * 100_000, "nested too deeply"),
         (JSON, "[]", "is an object, true or false"),
-        (JSON, '{"minimum": NaN}', "NaN is not a number of JSON"),
+        (JSON, '{"minimum": NaN}', "NaN is not a valid JSON number"),
         (JSON, {"$schema": "http://["}, "is not a URI"),
         *((JSON, {"items": {"pattern": pattern}}, "is not a 'regex'") for pattern in ("(", ")(", "[a", "a\\")),
         (JSON, {"patternProperties": {"(": {}}}, "is not a 'regex'"),

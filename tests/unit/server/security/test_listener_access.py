@@ -43,13 +43,16 @@ def test_passwords_are_not_shown() -> None:
 @pytest.mark.parametrize(
     ("changes", "says"),
     [
-        ({"sasl.enabled.mechanisms": "GSSAPI"}, "by GSSAPI: there is no key for it"),
+        ({"sasl.enabled.mechanisms": "GSSAPI"}, "with GSSAPI: no keytab is configured"),
         ({"sasl.enabled.mechanisms": "DIGEST-MD5"}, "DIGEST-MD5 is not supported"),
         ({"listener.name.clients.ssl.client.auth": "maybe"}, "Invalid value maybe for configuration ssl.client.auth"),
         ({"listener.name.clients.plain.sasl.server.callback.handler.class": "x.Y"}, "x.Y cannot be loaded here"),
         ({HANDLER: "com.acme.OAuthBearerValidatorCallbackHandler"}, "com.acme.* cannot be loaded here"),
         ({HANDLER: "org.apache.kafka.StrictOAuthBearerValidatorCallbackHandler"}, "Strict.* cannot be loaded here"),
-        ({**SIGNED, "sasl.oauthbearer.jwt.validator.class": "com.acme.Tenant"}, "could accept tokens that it refuses"),
+        (
+            {**SIGNED, "sasl.oauthbearer.jwt.validator.class": "com.acme.Tenant"},
+            "could accept tokens that it would reject",
+        ),
         ({**SIGNED, f"{BEARER}.sasl.oauthbearer.jwt.validator.class": "com.acme.BrokerJwtValidator"}, "com.acme"),
         (
             {"listener.name.clients.plain.sasl.jaas.config": 'com.acme.Ldap required user_a="b";'},
@@ -82,12 +85,12 @@ def test_a_node_logs_in_to_others_by_the_settings_of_its_mechanism() -> None:
 
 def test_a_node_without_credentials_for_other_nodes_does_not_start() -> None:
     own = {"sasl.mechanism.inter.broker.protocol": "OAUTHBEARER"}
-    with pytest.raises(SecurityError, match="has no user name"):
+    with pytest.raises(SecurityError, match="has no username"):
         node_login(own, CLIENTS, "sasl.mechanism.inter.broker.protocol")
 
 
 def test_a_custom_trust_manager_is_refused_if_it_would_be_used() -> None:
     texts = {"ssl.trustmanager.algorithm": "SPIFFE"}
-    with pytest.raises(SecurityError, match="could trust certificates that it refuses"):
+    with pytest.raises(SecurityError, match="could trust certificates that it would reject"):
         listener_access({**TEXTS, **texts}, Listener("CLIENTS", "", 9094, "SASL_SSL"))
     assert listener_access({**TEXTS, **texts}, CLIENTS).tls is None

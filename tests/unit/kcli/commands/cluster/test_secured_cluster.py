@@ -60,7 +60,7 @@ def test_the_schema_registry_takes_the_passwords_and_acls_of_the_cluster(folder:
         return code, "".join(capsys.readouterr())
 
     assert cli.run(["cluster", "user", "bob", "--dir", str(folder)]) == 0
-    assert "User:bob lacks the right Read on the topic _schemas" in as_user("bob", "schemas", "list")[1]
+    assert "User:bob lacks the permission Read on the topic _schemas" in as_user("bob", "schemas", "list")[1]
     read_right = ("--allow-principal", "User:bob", "--operation", "Read", "--topic", "_schemas")
     assert run(folder, "admin", "acls", "--add", *read_right)[0] == 0
     assert as_user("bob", "schemas", "compatibility") == (0, "BACKWARD\n")

@@ -52,7 +52,10 @@ def test_a_listener_without_a_log_in_is_reported(
     (tmp_path / "node.pem").write_text(certificate_authority.issue(ours, "node", ["localhost"]))
     text = PROPERTIES.format(name, address, name, name, tmp_path / "node.pem", tmp_path / "trust.pem") + more
     ListenerSecurity(config.load(text, "server.properties"), MemoryNetwork(Random(0)).host("node"))
-    line = f"anybody who reaches {name}://{address} may use it anonymously: it requires neither log-in nor certificate"
+    line = (
+        f"anyone who can reach {name}://{address} can use it anonymously: it requires neither SASL authentication nor "
+        "a client certificate"
+    )
     assert caplog.messages == [line] * warns
 
 
@@ -62,4 +65,4 @@ def test_brokers_log_in_to_one_another_by_a_mechanism_that_they_take() -> None:
     text = text.replace("protocol=PLAIN", "protocol=SCRAM-SHA-256")
     with pytest.raises(SecurityError, match=r"must be included in sasl\.enabled\.mechanisms") as refused:
         ListenerSecurity(config.load(text, "server.properties"), MemoryNetwork(Random(0)).host("node"))
-    assert refused.value.advice == "Listener SASL_PLAINTEXT takes PLAIN, and not SCRAM-SHA-256."
+    assert refused.value.advice == "Listener SASL_PLAINTEXT supports PLAIN, but not SCRAM-SHA-256."

@@ -26,21 +26,21 @@ def image(*partitions: Partition, up: tuple[NodeId, ...] = (B, C)) -> Image:
 @pytest.mark.parametrize(
     ("partition", "up", "line"),
     [
-        (GONE, (B, C), "only broker 1 is sure to have all records, and it is down; start it"),
+        (GONE, (B, C), "only broker 1 is guaranteed to have all records, and it is down; start it"),
         (
             replace(GONE, elr=(B,)),
             (C,),
-            "only brokers 1, 2 are sure to have all records, and they are down; start one of them",
+            "only brokers 1, 2 are guaranteed to have all records, and they are down; start one of them",
         ),
         (
             replace(GONE, isr=(), last_known_elr=(A,)),
             (B,),
-            "all replicas stopped uncleanly, and the longest log is to lead; start brokers 1, 3",
+            "all replicas shut down uncleanly, and the one with the longest log will be elected; start brokers 1, 3",
         ),
         (
             replace(GONE, replicas=(A,), isr=(), directories=(DIR,)),
             (B, C),
-            "only broker 1 is sure to have all records, and it is down; start it",
+            "only broker 1 is guaranteed to have all records, and it is down; start it",
         ),
         (
             replace(GONE, directories=(LOST_DIR, DIR, DIR)),
@@ -57,7 +57,7 @@ def test_a_broker_that_shuts_down_is_reported_as_stopping() -> None:
     stopping = image(GONE, up=(A, B, C))
     stopping.brokers[A] = replace(stopping.brokers[A], in_controlled_shutdown=True)
     assert explain_leaderless(stopping, [(TOPIC, 0)]) == [
-        "no leader for t-0: only broker 1 is sure to have all records, and it is stopping"
+        "no leader for t-0: only broker 1 is guaranteed to have all records, and it is stopping"
     ]
 
 

@@ -337,7 +337,7 @@ def test_a_cluster_whose_creation_was_killed_is_removed_only_if_no_node_has_run(
 def test_a_node_ends_if_its_command_is_killed_before_it_has_recorded_it(source: Broker) -> None:
     """Else it would hold the ports of the cluster, and the next run could neither find nor stop it."""
     result = subprocess.run([*source.start_command(), "--wait-for", "0"], input=b"", capture_output=True, check=False)
-    assert (result.returncode, result.stderr) == (1, b"The command that has started this node was killed.\n")
+    assert (result.returncode, result.stderr) == (1, b"The command that started this node was killed.\n")
 
 
 def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(tmp_path: Path) -> None:
