@@ -44,7 +44,7 @@ def test_a_node_of_another_cluster_and_one_with_other_voters(cluster: DescribedC
     third.properties["controller.quorum.voters"] = voters.partition(",")[2]
     third.start()
     until(lambda: errors(third), 30, "a line about the voters")
-    assert "controller.quorum.voters of node 2 names 1, 2, but node " in errors(third)[0]
+    assert "controller.quorum.voters of node 2 lists 1, 2, but the quorum leader, node " in errors(third)[0]
     cluster.kcli("topics", "--create", "--topic", "still-there", ask=0)
 
 

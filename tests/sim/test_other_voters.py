@@ -49,5 +49,5 @@ def test_a_node_that_elects_itself_deposes_nobody(seed: int, caplog: pytest.LogC
             nodes.crash(ALONE)
 
     simulate(main(), Random(seed))
-    messages = {message for message in caplog.messages if "controller.quorum.voters of node 2 names 2" in message}
+    messages = {message for message in caplog.messages if "controller.quorum.voters of node 2 lists 2" in message}
     assert len(messages) == 1

@@ -325,7 +325,7 @@ class NodeConnection(asyncio.BufferedProtocol):
             while not self.lost and self._receive_one():
                 pass
         except Malformed as e:
-            self.close(f"a malformed response: {e.message}")
+            self.close(f"a response that cannot be read: {e.message}")
 
     # receiving
 
@@ -381,7 +381,7 @@ class NodeConnection(asyncio.BufferedProtocol):
             response = wire.decode_response(api_key, version, frame, at)
         except Malformed as e:
             if not future.done():
-                future.set_exception(Unreachable(f"a malformed response: {e.message}", sent=True))
+                future.set_exception(Unreachable(f"a response that cannot be read: {e.message}", sent=True))
             raise
         if not future.done():
             future.set_result(response)

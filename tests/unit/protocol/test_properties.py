@@ -120,6 +120,6 @@ def test_settings_are_trimmed_as_in_java() -> None:
 
 
 def test_the_number_of_properties_is_limited() -> None:
-    with pytest.raises(BadProperties, match="more than 100000 settings") as refused:
+    with pytest.raises(BadProperties, match="more than 100000 properties") as refused:
         parse(b"a\n" * 100_001)
     assert refused.value.line == 100_001

@@ -103,7 +103,7 @@ def test_pem_in_a_setting_may_have_lost_its_line_ends() -> None:
         (b"", "is neither PEM, PKCS #12 nor JKS"),
         (b"password=secret\n", "is neither PEM, PKCS #12 nor JKS"),
         (b"\xfe\xed\xfe\xed\0\0\0\x02\0\0\0\x05" + bytes(30), "it has entries other"),
-        (base64.b64decode(KEY_JKS)[:300], "it ends too early"),
+        (base64.b64decode(KEY_JKS)[:300], "the file is truncated"),
         (b"\x30\x03\x02\x01\x03", "cannot be opened with this password"),
         (b"-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n", "has no certificate"),
     ],

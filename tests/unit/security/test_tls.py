@@ -109,5 +109,5 @@ def test_an_unknown_value_does_not_disable_the_check_of_host_names() -> None:
 
 def test_a_damaged_certificate_in_a_setting_is_reported() -> None:
     text = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----"
-    with pytest.raises(SecurityError, match=r"ssl\.truststore\.certificates has a damaged certificate"):
+    with pytest.raises(SecurityError, match=r"ssl\.truststore\.certificates contains a corrupt certificate"):
         tls.client_context({"ssl.truststore.certificates": text})

@@ -365,8 +365,9 @@ def test_a_node_does_not_start_without_its_policy_classes(name: str, without: st
 )
 def test_an_unsupported_authorizer_is_refused_with_an_alternative(name: str, why: str) -> None:
     assert refusal(authorizer_class_name=name) == (
-        f"server.properties:7: authorizer.class.name: {name} {why}."
-        " org.apache.kafka.metadata.authorizer.StandardAuthorizer does the same, with the same configs. Without an authorizer, all clients have all permissions."
+        f"server.properties:7: authorizer.class.name: {name} {why}. "
+        "org.apache.kafka.metadata.authorizer.StandardAuthorizer does the same, with the same configs. Without an "
+        "authorizer, all clients have all permissions."
     )
 
 

@@ -55,7 +55,8 @@ def test_a_directory_that_is_not_the_voters(caplog: pytest.LogCaptureFixture) ->
         warnings.voters(voter(3))
     old, new = uuid_text(key(3).directory_id), uuid_text(key(9).directory_id)
     assert caplog.messages == [
-        f"The voter 3 of this quorum has the directory {old}, but this node has {new}: it was reformatted, and is only an observer. Make it a voter with `kcli metadata-quorum remove-controller --controller-id 3 "
+        f"The voter 3 of this quorum has the directory {old}, but this node has {new}: it was reformatted, and is "
+        "only an observer. Make it a voter with `kcli metadata-quorum remove-controller --controller-id 3 "
         f"--controller-directory-id {old}` and then add-controller."
     ]
 

@@ -145,7 +145,7 @@ def test_valid_schemas(schema_type, schema) -> None:
 @pytest.mark.parametrize(
     ("schema_type", "schema", "reason"),
     [
-        (AVRO, record("my-record"), "'my-record' is not a name"),
+        (AVRO, record("my-record"), "'my-record' is not a valid name"),
         (AVRO, record(a=record()), "Can't redefine: R"),
         (AVRO, {"type": "record", "name": "R", "fields": [{"name": "a", "type": "int"}] * 2}, "a already in use"),
         (AVRO, ["int", "int"], "int type already in Union"),

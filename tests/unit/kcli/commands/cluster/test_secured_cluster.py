@@ -65,7 +65,7 @@ def test_the_schema_registry_takes_the_passwords_and_acls_of_the_cluster(folder:
     assert run(folder, "admin", "acls", "--add", *read_right)[0] == 0
     assert as_user("bob", "schemas", "compatibility") == (0, "BACKWARD\n")
     change = ("schemas", "compatibility", "--set", "FULL")
-    assert "lacks the right Write" in as_user("bob", *change)[1]
+    assert "lacks the permission Write" in as_user("bob", *change)[1]
     assert as_user("admin", *change)[0] == 0
     code, output = as_user("bob", "schemas", "list", "--command-property", "basic.auth.user.info=bob:guess")
     assert (code, "refuses the login: Unauthorized" in output) == (1, True)
