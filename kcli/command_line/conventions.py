@@ -78,9 +78,6 @@ RECORD_RATE = "--throughput"
 # For this option, a duration is the time so long ago: 1h means -1h.
 SINCE = "--since"
 
-# These options mean the same in every command that has them, and show it by their metavar.
-SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}
-
 # The commands that have --dry-run and --yes: those that change a cluster. All others refuse --dry-run.
 CHANGES = {
     "topics", "configs", "configs copy", "acls", "delete-records", "copy", "dead-letters replay", "undo",

@@ -122,7 +122,7 @@ class Tool(argparse4j.Tool):
     """Options for properties take all words up to the next option."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        return super().parse_args(ctx, _repeat_options(args))
+        return super().parse_args(ctx, repeat_property_options(args))
 
     def _find_option(self, by_spelling: Mapping[str, click.Option], token: str) -> click.Option:
         """Options that only kcli has do not make Kafka's abbreviations ambiguous."""
@@ -134,7 +134,7 @@ class Tool(argparse4j.Tool):
             return super()._find_option(by_spelling, token)
 
 
-def _repeat_options(args: Sequence[str]) -> list[str]:
+def repeat_property_options(args: Sequence[str]) -> list[str]:
     """Write `--command-property a=1 b=2` as one option for each word."""
     words: list[str] = []
     name = ""

@@ -16,7 +16,9 @@ from kcli.monitor import samples
 from kcli.monitor.changes import ClusterChange
 from kcli.monitor.samples import Sample, Series
 
-SECOND, MINUTE, HOUR, DAY = 1_000, 60_000, 3_600_000, 86_400_000
+MINUTE = 60_000
+HOUR = 60 * MINUTE
+DAY = 24 * HOUR
 # How long samples are kept, by the time that they cover; 0: a single poll.
 SINGLE_POLL = 0
 RETENTION = {SINGLE_POLL: HOUR, MINUTE: 7 * DAY, HOUR: 365 * DAY}

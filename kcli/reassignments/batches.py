@@ -24,7 +24,7 @@ from kcli.reassignments.plan.next_batch import Pace
 from kcli.reassignments.plan.reconcile import Goal, RunState
 from kcli.reassignments.plan.throttle_claims import Throttle
 from kcli.reassignments.rates import current_write_rates
-from kcli.reassignments.run import Run, now_ms
+from kcli.reassignments.run import Run, monotonic_ms
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.report import Report
 
@@ -132,7 +132,7 @@ class Job:
             self._safe_targets(), self._first_throttle(), ignored=self._first.under_replicated or frozenset()
         )
         self._state = state._replace(sizes=partition_sizes(self._first))
-        self._preview = reconcile.decide(self._goal, self._state, self._first, now_ms())
+        self._preview = reconcile.decide(self._goal, self._state, self._first, monotonic_ms())
         self._copies = {copy.key: copy for copy in (*self._preview.moving, *self._preview.waiting)}
         self._entry: str | None = None
         self._is_new_entry = False

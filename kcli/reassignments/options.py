@@ -1,5 +1,6 @@
 """The options of commands that carry out reassignments: throttle, batches, and when to stop."""
 
+import math
 from collections.abc import Callable
 from functools import wraps
 from typing import TypeVar
@@ -17,21 +18,29 @@ from kcli.reassignments.throttles import parse_rate_option
 from kcli.text.quantities import parse_share
 
 Result = TypeVar("Result")
+Number = TypeVar("Number", int, float)
 ABORT_CONDITIONS = ("under-replicated", "none")
 INTERVAL_MS = 1000
 
 
-def _parse_max_disk(context: click.Context, parameter: click.Parameter, text: str | None) -> float | None:
-    if text is None:
-        return None
-    mistake = Usage(f"--max-disk {text} is not a percentage from 1% to 100%", "Write it as 80%.")
-    try:
-        share = parse_share(text)
-    except ValueError as error:
-        raise mistake from error
-    if not 0.01 <= share <= 1:
-        raise mistake
-    return share
+def number_callback(
+    parse: Callable[[str], Number], *, minimum: float, maximum: float = math.inf, expected: str, examples: str
+) -> Callable[[click.Context, click.Parameter, str | None], Number | None]:
+    """The callback of an option whose value is a number in a range. `expected` and `examples` go into its error."""
+
+    def callback(context: click.Context, parameter: click.Parameter, text: str | None) -> Number | None:
+        if text is None:
+            return None
+        usage = Usage(f"{parameter.opts[0]} {text} is not {expected}", f"Write it as {examples}.")
+        try:
+            number = parse(text)
+        except ValueError as error:
+            raise usage from error
+        if not minimum <= number <= maximum:
+            raise usage
+        return number
+
+    return callback
 
 
 PACE_OPTIONS = (
@@ -64,7 +73,9 @@ PACE_OPTIONS = (
     click.option(
         "--max-disk",
         metavar="PERCENT",
-        callback=_parse_max_disk,
+        callback=number_callback(
+            parse_share, minimum=0.01, maximum=1, expected="a percentage from 1% to 100%", examples="80%"
+        ),
         help=f"No move fills a log directory beyond this, not even for a moment. Default: {MAX_DISK:.0%}.",
     ),
     click.option(

@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition
+from kcli.command_line import options
 from kcli.reassignments import queries
 from kcli.reassignments.plan.rates import (
     MIN_SAMPLED_BYTES,
@@ -66,14 +67,14 @@ def current_write_rates(admin: Admin, leaders: Mapping[TopicPartition, int | Non
 def _later_samples(
     admin: Admin, leaders: Mapping[TopicPartition, int], sampled_ms: int
 ) -> dict[TopicPartition, LogSample]:
-    time.sleep(max(0, sampled_ms + SAMPLE_MS - _now_ms()) / 1000)
+    time.sleep(max(0, sampled_ms + SAMPLE_MS - options.now_ms()) / 1000)
     return _samples(admin, leaders)
 
 
 def _histories(admin: Admin, leaders: Mapping[TopicPartition, int], window_ms: int) -> dict[TopicPartition, LogHistory]:
     compacted, tiered = _compacted_and_tiered(admin, {topic for topic, _ in leaders})
     starts = _positions(admin, {key: EARLIEST_LOCAL if key[0] in tiered else EARLIEST for key in leaders})
-    window_starts = _positions(admin, dict.fromkeys(starts, max(0, _now_ms() - window_ms)))
+    window_starts = _positions(admin, dict.fromkeys(starts, max(0, options.now_ms() - window_ms)))
     return {
         key: LogHistory(sample, starts[key].offset, window_starts[key], key[0] in compacted)
         for key, sample in _samples(admin, {key: leaders[key] for key in window_starts}).items()
@@ -99,7 +100,7 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
     ends = _positions(admin, dict.fromkeys(leaders, LATEST))
     samples = {}
     for broker in sorted({leaders[key] for key in ends}):
-        directories, now_ms = queries.describe_log_dirs(admin, [broker])[broker], _now_ms()
+        directories, now_ms = queries.describe_log_dirs(admin, [broker])[broker], options.now_ms()
         for stored in (stored for directory in directories or () for stored in directory.replicas):
             key = (stored.topic, stored.partition)
             if key in ends and leaders[key] == broker and not stored.future:
@@ -110,7 +111,3 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
 def _positions(admin: Admin, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
     positions = admin.list_offsets(times) if times else {}
     return {key: position for key, position in positions.items() if isinstance(position, LogPosition)}
-
-
-def _now_ms() -> int:
-    return time.time_ns() // 1_000_000

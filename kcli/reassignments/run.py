@@ -69,7 +69,7 @@ class Run:
     def complete(self, stop_requests: StopRequests, interval_ms: int) -> None:
         """Play rounds until the run is finished. Raises Stopped, Failure."""
         stop_requests.check()
-        while not self.step(now_ms()):
+        while not self.step(monotonic_ms()):
             stop_requests.sleep(interval_ms / 1000)
 
     def step(self, time_ms: int) -> bool:
@@ -97,7 +97,7 @@ class Run:
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
                 cluster = self._observer.observe(self.state.targets, self.state.placed)
-                self.decision = reconcile.decide(self._goal, self.state, cluster, now_ms())
+                self.decision = reconcile.decide(self._goal, self.state, cluster, monotonic_ms())
                 moving = {copy.key for copy in self.decision.moving} | ({*unconfirmed} - {*self.decision.done})
                 if not moving:
                     self._release_throttles()
@@ -274,5 +274,5 @@ def _raise_transient(responses: Mapping[TopicPartition, Refused | None]) -> None
             raise refusal
 
 
-def now_ms() -> int:
+def monotonic_ms() -> int:
     return int(time.monotonic() * 1000)

@@ -20,7 +20,7 @@ _WHITENER = b"Mighty Aphrodite"
 _MASKED = bytes.fromhex("2b060104012a02110101")  # 1.3.6.1.4.1.42.2.17.1.1
 _ENCRYPTED = bytes.fromhex("2b060104012a021301")  # 1.3.6.1.4.1.42.2.19.1
 MAX_ITERATIONS = 5_000_000  # Java's own limit for JCEKS
-SEQUENCE, OCTETS, INTEGER, OBJECT = 0x30, 0x04, 0x02, 0x06
+OBJECT = 0x06  # the DER tag of an object identifier
 
 
 class Damaged(ValueError):

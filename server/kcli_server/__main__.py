@@ -61,7 +61,7 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
     signal.pthread_sigmask(signal.SIG_UNBLOCK, (signal.SIGTERM,))
     try:
         options = _arguments(arguments)
-        config = _config(options.path, options.overrides)
+        config = read_config(options.path, options.overrides)
     except ConfigError as e:
         sys.stderr.write(f"{e}\n")
         return 1
@@ -77,8 +77,8 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
         logger.warning("%s", line)
     for line in config.notices:
         logger.warning("%s", line)
-    _allow_open_files()
-    _grow_descriptor_table()
+    allow_open_files()
+    grow_descriptor_table()
     fast_reader.import_reader_only()  # otherwise the first produced batch would block the event loop with the import
     try:
         reason = _run(config, disk or OsDisk(), options)
@@ -91,7 +91,7 @@ def main(arguments: Sequence[str], disk: Disk | None = None) -> int:
     return 0
 
 
-def _allow_open_files() -> None:
+def allow_open_files() -> None:
     """Raise the limit of open files as far as allowed. Shells set it to 1,024, which is too few for many clients."""
     _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     if sys.platform == "darwin":
@@ -104,7 +104,7 @@ def _allow_open_files() -> None:
         )
 
 
-def _grow_descriptor_table() -> None:
+def grow_descriptor_table() -> None:
     """Do this before threads start: afterwards Linux stops the process for some 10 ms each time the table doubles."""
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     size = EXPECTED_DESCRIPTORS if limit == resource.RLIM_INFINITY else min(limit, EXPECTED_DESCRIPTORS)
@@ -112,7 +112,7 @@ def _grow_descriptor_table() -> None:
         os.close(fcntl.fcntl(file, fcntl.F_DUPFD, size - 1))
 
 
-def _divide_open_files() -> tuple[int, int]:
+def divide_open_files() -> tuple[int, int]:
     """How many of the open files may be connections, and how many files of logs.
 
     Logs need a reserve, as the node ends if it cannot open a log file. The rest is for files without a limit.
@@ -155,7 +155,7 @@ def _arguments(arguments: Sequence[str]) -> _Options:
     return _Options(path, overrides, folder, ready, wait_for)
 
 
-def _config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
+def read_config(path: str, overrides: Mapping[str, str]) -> NodeConfig:
     """The configuration, with absolute paths of folders, which tools show and take. Raises ConfigError."""
     try:
         config = load(_settings(path), path, overrides, ValueSources(os.environ, _settings))
@@ -197,7 +197,7 @@ def _run(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
 
 
 async def _serve(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
-    workers, (connections, files) = SystemWorkers(disk), _divide_open_files()
+    workers, (connections, files) = SystemWorkers(disk), divide_open_files()
     local = None if options.folder is None else ControlledNode(options.folder, TcpNetwork())
     try:
         node = Node(

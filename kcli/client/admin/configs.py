@@ -52,9 +52,9 @@ def describe_configs(
         settings = {
             (row.resource_type, row.resource_name): _describe_error(row)
             or tuple(
-                _setting(resource)
-                for resource in row.configs
-                if defaults is None or resource.config_source != DEFAULT_SOURCE or resource.name in defaults
+                _setting(config)
+                for config in row.configs
+                if defaults is None or config.config_source != DEFAULT_SOURCE or config.name in defaults
             )
             for row in response.results
         }

@@ -220,7 +220,7 @@ def command(request: ProducerRequest) -> Report:
         request.command_config or request.producer_config,
         (*request.command_property, *request.producer_property),
     )
-    connection = connection._replace(settings=_settings(connection.settings, request.tuning))
+    connection = connection._replace(settings=producer_configs(connection.settings, request.tuning))
     settings = ProducerSettings.of(connection.settings, transactions=True)
     value = _single_value(request, settings)
     if not request.dry_run:
@@ -338,7 +338,7 @@ def _parser(
     return EncodingParser(parser, encoders)
 
 
-def _settings(settings: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
+def producer_configs(settings: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
     """Kafka's order: an option on the command line, then the file or a property, then this tool's default."""
     merged = {"client.id": CLIENT_ID} | dict(settings)
     for name, typed, default in (

@@ -16,6 +16,7 @@ from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, pla
 from kcli.errors import Usage
 from kcli.printing import print_message
 from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
+from kcli.reassignments.options import number_callback
 from kcli.reassignments.plan import balancing, obstacles, replica_placement
 from kcli.reassignments.plan.comparison import Comparison
 from kcli.report import Report
@@ -167,19 +168,6 @@ class BalanceRequest(NamedTuple):
         yield from obstacles.missed_goals(comparison.after, restriction or None, leaders_only=self.leaders_only)
 
 
-def _parse_tolerance(context: click.Context, parameter: click.Parameter, text: str | None) -> float | None:
-    if text is None:
-        return None
-    mistake = Usage(f"--tolerance {text} is not a percentage of at least {MIN_TOLERANCE:.0%}", "Write it as 10%.")
-    try:
-        tolerance = parse_share(text)
-    except ValueError as error:
-        raise mistake from error
-    if tolerance < MIN_TOLERANCE:
-        raise mistake
-    return tolerance
-
-
 def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> frozenset[int]:
     try:
         return frozenset(options.INT(word) for text in texts for word in text.replace(",", " ").split())
@@ -187,23 +175,15 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
         raise Usage(f"--exclude-brokers {' '.join(texts)} is not a list of broker ids", "Write it as 7,8.") from error
 
 
-def _parse_max_bytes(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
-    if text is None:
-        return None
-    mistake = Usage(f"--max-bytes {text} is not a number of bytes", "Write it as 500MB, 200GB or 2TiB.")
-    try:
-        count = parse_rate(text)
-    except ValueError as error:
-        raise mistake from error
-    if count < 0:
-        raise mistake
-    return count
-
-
 @click.command(cls=options.Tool, examples=BALANCE_EXAMPLES)
 @click.option("--leaders-only", is_flag=True, help="Only change the leaders, which copies nothing.")
 @click.option("--disks", is_flag=True, help="Only even out the log directories within each broker.")
-@click.option("--max-bytes", metavar="BYTES", callback=_parse_max_bytes, help="Copy no more than this: 200GB, 2TiB.")
+@click.option(
+    "--max-bytes",
+    metavar="BYTES",
+    callback=number_callback(parse_rate, minimum=0, expected="a number of bytes", examples="500MB, 200GB or 2TiB"),
+    help="Copy no more than this: 200GB, 2TiB.",
+)
 @click.option(
     "--topic",
     metavar="REGEX",
@@ -227,7 +207,9 @@ def _parse_max_bytes(context: click.Context, parameter: click.Parameter, text: s
 @click.option(
     "--tolerance",
     metavar="PERCENT",
-    callback=_parse_tolerance,
+    callback=number_callback(
+        parse_share, minimum=MIN_TOLERANCE, expected=f"a percentage of at least {MIN_TOLERANCE:.0%}", examples="10%"
+    ),
     help=f"How much more than its fair share a broker may carry. Default: {TOLERANCE:.0%}.",
 )
 @click.option(

@@ -1,6 +1,5 @@
 """kcli transactions: list, describe, abort transactions, find hanging ones (bin/kafka-transactions.sh)."""
 
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
@@ -78,7 +77,7 @@ def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
                     "could not be found"
                 )
             raise transaction
-    now_ms = _now_ms()
+    now_ms = options.now_ms()
     return Report(render.description(transaction, now_ms), render.description_data(transaction, now_ms))
 
 
@@ -168,7 +167,7 @@ def find_hanging(
     answers = admin.describe_producers(_partitions(admin, broker_id, topic, partition), broker_id)
     failed: Failed = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
     producers = {key: answer for key, answer in answers.items() if not isinstance(answer, Refused)}
-    now_ms = _now_ms()
+    now_ms = options.now_ms()
     candidates = plan.long_open_transactions(producers, now_ms, max_transaction_timeout)
     missing: Failed = {}
     producer_ids = sorted({producer.producer_id for _, producer in candidates})
@@ -242,7 +241,3 @@ def _explain_failure(action: str) -> Iterator[None]:
     except Failure as failure:
         failure.message = f"Failed to {action}: {failure.message}"
         raise
-
-
-def _now_ms() -> int:
-    return time.time_ns() // 1_000_000

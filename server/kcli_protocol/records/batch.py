@@ -95,10 +95,6 @@ class Header(NamedTuple):
         return bool(self.attributes & DELETE_HORIZON)
 
     @property
-    def has_producer_id(self) -> bool:
-        return self.producer_id > NO_PRODUCER_ID
-
-    @property
     def last_sequence(self) -> int:
         """The sequence number of the last record; -1 without one. After the largest int32 follows 0."""
         if self.base_sequence < 0:

@@ -7,23 +7,23 @@ code.
 from collections.abc import Callable, Collection, Mapping
 from typing import Protocol
 
-from kcli_protocol.ids import BrokerEpoch
+from kcli_protocol.ids import BrokerEpoch, TopicIdPartition
 from kcli_protocol.messages.fetch import FetchRequest
 from kcli_protocol.values import value_class
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.log.appendable_log import StageBatches
 from kcli_server.net.node_client import RepeatedRequest
-from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
+from kcli_server.replication.fetch_session_handler import FetchSessionHandler
 
 
 class HandleFetchResponses(Protocol):
     def __call__(
         self,
         request: FetchRequest,
-        partitions: Mapping[Key, Partition],
+        partitions: Mapping[TopicIdPartition, Partition],
         session: FetchSessionHandler,
         broker_epoch: Callable[[], BrokerEpoch],
-        catching_up: Collection[Key],
+        catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> RepeatedRequest | None:
         """The object that handles the leader's answers to `request` and its repetitions; None if the fetcher does.
@@ -37,10 +37,10 @@ class HandleFetchResponses(Protocol):
 
 def _leave_to_fetcher(
     request: FetchRequest,
-    partitions: Mapping[Key, Partition],
+    partitions: Mapping[TopicIdPartition, Partition],
     session: FetchSessionHandler,
     broker_epoch: Callable[[], BrokerEpoch],
-    catching_up: Collection[Key],
+    catching_up: Collection[TopicIdPartition],
     on_response: Callable[[], None],
 ) -> RepeatedRequest | None:
     return None

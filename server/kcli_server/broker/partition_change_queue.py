@@ -14,7 +14,7 @@ import logging
 from collections.abc import Callable, Iterator
 from uuid import UUID
 
-from kcli_protocol.ids import NodeId, TopicId
+from kcli_protocol.ids import NodeId, TopicId, TopicIdPartition
 from kcli_server.metadata.delta import Delta
 from kcli_server.metadata.image import Image
 from kcli_server.ports import Clock
@@ -23,7 +23,6 @@ logger = logging.getLogger(__name__)
 
 PARTITIONS_A_TURN = 50
 TURN_MS = 20
-Key = tuple[UUID, int]  # topic id, partition
 
 
 def changed_partitions(
@@ -67,14 +66,14 @@ class PartitionChangeQueue:
         self._turn_ended = turn_ended
         self._urgent_done = urgent_done
         self._all_done = all_done
-        self._urgent: dict[Key, bool] = {}  # whether the replica is new; oldest first
-        self._others: dict[Key, bool] = {}
+        self._urgent: dict[TopicIdPartition, bool] = {}  # whether the replica is new; oldest first
+        self._others: dict[TopicIdPartition, bool] = {}
         self._next_turn: asyncio.Handle | None = None
 
     def __bool__(self) -> bool:
         return bool(self._urgent or self._others)
 
-    def __contains__(self, key: Key) -> bool:
+    def __contains__(self, key: TopicIdPartition) -> bool:
         return key in self._urgent or key in self._others
 
     @property

@@ -12,13 +12,13 @@ Otherwise `heard` returns None without any effect, and the normal way handles th
 
 from collections.abc import Callable, Collection, Mapping
 
-from kcli_protocol.ids import BrokerEpoch
+from kcli_protocol.ids import BrokerEpoch, TopicIdPartition
 from kcli_protocol.messages.fetch import FetchRequest
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.fast_paths.fetch_request_pattern import FetchRequestTemplate
 from kcli_server.fast_paths.fetch_response_template import FetchResponseReader
 from kcli_server.fast_paths.fetched_batches import checked
-from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
+from kcli_server.replication.fetch_session_handler import FetchSessionHandler
 from kcli_server.replication.fetch_sessions import FIRST_EPOCH
 
 
@@ -42,7 +42,7 @@ class FetchFromLeader:
         partition: Partition,
         session: FetchSessionHandler,
         broker_epoch: Callable[[], BrokerEpoch],
-        catching_up: Collection[Key],
+        catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> None:
         self._partition, self._core, self._session = partition, partition.follower, session
@@ -55,10 +55,10 @@ class FetchFromLeader:
     @staticmethod
     def of(
         request: FetchRequest,
-        partitions: Mapping[Key, Partition],
+        partitions: Mapping[TopicIdPartition, Partition],
         session: FetchSessionHandler,
         broker_epoch: Callable[[], BrokerEpoch],
-        catching_up: Collection[Key],
+        catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> "FetchFromLeader | None":
         """As `HandleFetchResponses`: None unless the request can be repeated for one partition."""

@@ -58,9 +58,6 @@ class StandardAuthorizer:
             by_resource.setdefault((acl.resource_type, acl.resource_name), []).append(acl)
         self._prefix_lengths = sorted({len(name) for _, name in self._prefixed})
 
-    def is_super(self, principal: str) -> bool:
-        return principal in self._super_users
-
     def allows(self, principal: str, host: str, operation: Operation, resource: Resource, name: str) -> bool:
         """Whether a principal at an address may do this to the resource of this type and name."""
         return self.authorize(principal, host, operation, resource, name).allowed

@@ -54,11 +54,6 @@ class DescribedConfig(NamedTuple):
     documentation: str | None
 
 
-def describe_topic(image: Image, broker: BrokerSettings, name: str) -> list[DescribedConfig]:
-    """All settings of a topic, with the defaults from `broker`."""
-    return with_overrides(describe_topic_defaults(broker), image.config(ResourceType.TOPIC, name))
-
-
 def describe_topic_defaults(broker: BrokerSettings) -> list[DescribedConfig]:
     """All settings of a topic without settings of its own."""
     configs = []

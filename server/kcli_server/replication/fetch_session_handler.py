@@ -18,10 +18,10 @@ from typing import NamedTuple
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.ids import TopicIdPartition
 from kcli_protocol.messages.fetch import FetchPartition, FetchResponse, FetchTopic, ForgottenTopic
 from kcli_server.replication.fetch_sessions import FIRST_EPOCH, INT_MAX, NO_SESSION
 
-Key = tuple[UUID, int]  # topic id, partition
 NEW_A_REQUEST = 200  # a leader takes some 8 ms for them
 
 
@@ -38,11 +38,11 @@ class FetchSessionHandler:
     """Topics are named by id: version 13 of Fetch and later."""
 
     def __init__(self) -> None:
-        self.partitions: dict[Key, FetchPartition] = {}
+        self.partitions: dict[TopicIdPartition, FetchPartition] = {}
         self._id, self._epoch = NO_SESSION, FIRST_EPOCH
-        self._new: dict[Key, None] = {}  # the leader does not know them yet
-        self._changed: dict[Key, None] = {}
-        self._forgotten: dict[Key, None] = {}
+        self._new: dict[TopicIdPartition, None] = {}  # the leader does not know them yet
+        self._changed: dict[TopicIdPartition, None] = {}
+        self._forgotten: dict[TopicIdPartition, None] = {}
         self._has_session = True  # whether the leader keeps the session, as far as is known
 
     def add_partition(self, topic_id: UUID, partition: FetchPartition) -> None:
@@ -59,7 +59,7 @@ class FetchSessionHandler:
             self._forgotten.pop(key, None)
             self._changed[key] = None
 
-    def forget(self, key: Key) -> None:
+    def forget(self, key: TopicIdPartition) -> None:
         if self.partitions.pop(key, None) is None:
             return
         self._changed.pop(key, None)
@@ -102,7 +102,7 @@ class FetchSessionHandler:
         """Whether the next request has to name partitions."""
         return bool(self._new or self._changed or self._forgotten)
 
-    def requested(self, key: Key) -> FetchPartition | None:
+    def requested(self, key: TopicIdPartition) -> FetchPartition | None:
         """The last request for a partition; None if that has changed since, and its response is stale."""
         return None if key in self._changed or key in self._new else self.partitions.get(key)
 
@@ -111,14 +111,14 @@ class FetchSessionHandler:
         self._epoch = FIRST_EPOCH
 
 
-def _topics(partitions: dict[Key, FetchPartition], keys: Iterable[Key]) -> list[FetchTopic]:
+def _topics(partitions: dict[TopicIdPartition, FetchPartition], keys: Iterable[TopicIdPartition]) -> list[FetchTopic]:
     topics: dict[UUID, list[FetchPartition]] = {}
     for key in keys:
         topics.setdefault(key[0], []).append(partitions[key])
     return [FetchTopic("", topic_id, rows) for topic_id, rows in topics.items()]
 
 
-def _forgotten_topics(keys: Iterable[Key]) -> list[ForgottenTopic]:
+def _forgotten_topics(keys: Iterable[TopicIdPartition]) -> list[ForgottenTopic]:
     topics: dict[UUID, list[int]] = {}
     for topic_id, index in keys:
         topics.setdefault(topic_id, []).append(index)

@@ -8,10 +8,10 @@ import pytest
 
 from kcli_server.__main__ import (
     EXPECTED_DESCRIPTORS,
-    _allow_open_files,
-    _config,
-    _divide_open_files,
-    _grow_descriptor_table,
+    allow_open_files,
+    divide_open_files,
+    grow_descriptor_table,
+    read_config,
 )
 from kcli_server.config import ConfigError
 from tests.support.data_plane import PROPERTIES
@@ -22,7 +22,7 @@ def test_relative_folders_start_at_the_current_folder(tmp_path: Path, monkeypatc
     file = tmp_path / "server.properties"
     file.write_text(f"{PROPERTIES}log.dirs=data,{tmp_path}/other\n")
     monkeypatch.chdir(tmp_path)
-    node_config = _config("server.properties", {})
+    node_config = read_config("server.properties", {})
     assert node_config.log_dirs == (f"{tmp_path}/data", f"{tmp_path}/other")
     assert node_config.metadata_log_dir == f"{tmp_path}/data"
 
@@ -34,7 +34,7 @@ def test_a_directory_with_two_names_is_refused(settings: str, tmp_path: Path, mo
     (tmp_path / "link").symlink_to("data")
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ConfigError) as refused:
-        _config("server.properties", {})
+        read_config("server.properties", {})
     assert str(refused.value) == (
         f"server.properties: log directories {tmp_path}/data and {tmp_path}/link are the same directory."
     )
@@ -45,7 +45,7 @@ def test_the_limit_of_open_files_is_raised() -> None:
     usual, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(256, most), most))
     try:
-        _allow_open_files()
+        allow_open_files()
         assert resource.getrlimit(resource.RLIMIT_NOFILE)[0] > 256
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (usual, most))
@@ -53,7 +53,7 @@ def test_the_limit_of_open_files_is_raised() -> None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux shows the size of the table")
 def test_the_table_of_descriptors_has_its_size_from_the_start() -> None:
-    _grow_descriptor_table()
+    grow_descriptor_table()
     size = int(Path("/proc/self/status").read_text().partition("FDSize:")[2].split()[0])
     assert size >= min(EXPECTED_DESCRIPTORS, resource.getrlimit(resource.RLIMIT_NOFILE)[0])
 
@@ -64,7 +64,7 @@ def test_logs_and_connections_leave_open_files_for_the_rest(limit: int) -> None:
     usual, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, most))
     try:
-        connections, files = _divide_open_files()
+        connections, files = divide_open_files()
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (usual, most))
     assert min(connections, files) > 0

@@ -125,24 +125,13 @@ class TransactionRequests(ProducerIdSource):
                 self._do(state.on_no_response(now) if response is None else handle(response, now))
 
         deadline = now_ms + self._settings.request_timeout_ms
-        connection.request(APIS[type(request)], self._message(request), deadline, on_response, newest=max_version)
+        message = request_message(request, self._name, self._settings.transaction_ms)
+        connection.request(APIS[type(request)], message, deadline, on_response, newest=max_version)
 
     def _link(self, request: Request) -> BrokerConnection | None:
         if isinstance(request, FindCoordinator) or self.state.coordinator is None:
             return self._network.any_connection()
         return self._network.connection_to(self.state.coordinator)
-
-    def _message(self, request: Request) -> Any:
-        match request:
-            case FindCoordinator(name):
-                return FindCoordinatorRequest(name, TRANSACTION)
-            case InitProducerId(producer):
-                return InitProducerIdRequest(self._name, self._settings.transaction_ms, *producer)
-            case AddPartitions(producer, keys):
-                topics = [AddPartitionsToTxnTopic(*row) for row in partitions_by_topic(keys).items()]
-                return AddPartitionsToTxnRequest((), self._name, *producer, topics)
-            case EndTransaction(producer, committed):
-                return EndTxnRequest(self._name, *producer, committed)
 
     def _response_handler(
         self, request: Request, connection: BrokerConnection
@@ -158,11 +147,25 @@ class TransactionRequests(ProducerIdSource):
                     now_ms, response.error_code, _producer_of(response), implicit=implicit
                 )
             case AddPartitions():
-                return lambda response, now_ms: state.on_partitions_added(now_ms, _errors(response))
+                return lambda response, now_ms: state.on_partitions_added(now_ms, partition_errors(response))
             case EndTransaction():
                 return lambda response, now_ms: state.on_transaction_ended(
                     now_ms, response.error_code, _producer_of(response)
                 )
+
+
+def request_message(request: Request, transactional_id: str, transaction_timeout_ms: int) -> Any:
+    """The protocol message for a request of the state machine."""
+    match request:
+        case FindCoordinator(name):
+            return FindCoordinatorRequest(name, TRANSACTION)
+        case InitProducerId(producer):
+            return InitProducerIdRequest(transactional_id, transaction_timeout_ms, *producer)
+        case AddPartitions(producer, keys):
+            topics = [AddPartitionsToTxnTopic(*row) for row in partitions_by_topic(keys).items()]
+            return AddPartitionsToTxnRequest((), transactional_id, *producer, topics)
+        case EndTransaction(producer, committed):
+            return EndTxnRequest(transactional_id, *producer, committed)
 
 
 def _producer_of(response: InitProducerIdResponse | EndTxnResponse) -> ProducerEpoch:
@@ -170,7 +173,7 @@ def _producer_of(response: InitProducerIdResponse | EndTxnResponse) -> ProducerE
     return ProducerEpoch(response.producer_id, response.producer_epoch)
 
 
-def _errors(response: AddPartitionsToTxnResponse) -> dict[TopicPartition, int]:
+def partition_errors(response: AddPartitionsToTxnResponse) -> dict[TopicPartition, int]:
     return {
         (topic.name, row.partition_index): row.partition_error_code
         for topic in response.results_by_topic_v3_and_below

@@ -74,8 +74,8 @@ def _below(limit: float, margin: float) -> float:
 
 # The limits at the default tolerance. Those of counts are about what even loads leave in clusters with very unequal
 # partitions: stricter ones cost copies and gain no capacity. Leaders move for free, so their topics can be more even.
-REPLICA_LIMITS = Measures(disk=1.05, traffic=1.05, count_spread=0.05, worst_topic=6, mean_topic=0.30)
-LEADER_LIMITS = Measures(disk=1.05, traffic=1.05, count_spread=0.10, worst_topic=2, mean_topic=0.05)
+REPLICA_LIMITS = Measures(disk=1 + TOLERANCE, traffic=1 + TOLERANCE, count_spread=0.05, worst_topic=6, mean_topic=0.30)
+LEADER_LIMITS = Measures(disk=1 + TOLERANCE, traffic=1 + TOLERANCE, count_spread=0.10, worst_topic=2, mean_topic=0.05)
 # Where disks differ, the large ones have to hold more of the large topics, and so they take in more.
 MIXED_DISKS_REPLICA_LIMITS = REPLICA_LIMITS._replace(disk=1.06, traffic=1.09, worst_topic=math.inf, mean_topic=math.inf)
 MIXED_DISKS_LEADER_LIMITS = LEADER_LIMITS._replace(worst_topic=5, mean_topic=0.20)

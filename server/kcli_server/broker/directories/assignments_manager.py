@@ -19,7 +19,7 @@ from collections.abc import Awaitable, Callable
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.ids import BrokerEpoch, DirectoryId, NodeId
+from kcli_protocol.ids import BrokerEpoch, DirectoryId, NodeId, TopicIdPartition
 from kcli_protocol.messages.assign_replicas_to_dirs import (
     AssignReplicasToDirsRequest,
     AssignReplicasToDirsResponse,
@@ -33,7 +33,6 @@ logger = logging.getLogger(__name__)
 RETRY_MS, RETRY_MAX_MS = 50, 5_000
 REPLICAS_A_REQUEST = 1_000
 Send = Callable[[AssignReplicasToDirsRequest], Awaitable[AssignReplicasToDirsResponse]]
-Key = tuple[UUID, int]  # topic id, partition
 
 
 class AssignmentsManager:
@@ -42,7 +41,7 @@ class AssignmentsManager:
         self._node_id = node
         self._broker_epoch = broker_epoch
         self._send_request = send
-        self._pending: dict[Key, DirectoryId] = {}
+        self._pending: dict[TopicIdPartition, DirectoryId] = {}
         self._task: asyncio.Task[None] | None = None
 
     @property
@@ -104,7 +103,7 @@ class AssignmentsManager:
         return True
 
 
-def _rows(assignments: dict[Key, DirectoryId]) -> list[RequestDirectoryData]:
+def _rows(assignments: dict[TopicIdPartition, DirectoryId]) -> list[RequestDirectoryData]:
     rows: dict[DirectoryId, dict[UUID, list[RequestPartitionData]]] = {}
     for (topic_id, index), directory in assignments.items():
         rows.setdefault(directory, {}).setdefault(topic_id, []).append(RequestPartitionData(index))

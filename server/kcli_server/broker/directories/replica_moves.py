@@ -15,7 +15,7 @@ from collections.abc import Callable
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.ids import DirectoryId, TopicId
+from kcli_protocol.ids import DirectoryId, TopicId, TopicIdPartition
 from kcli_server.broker.directories.future_replica import FutureReplica
 from kcli_server.broker.partitions.log_flush import wait_until_flushed
 from kcli_server.broker.partitions.partition import Partition
@@ -32,7 +32,6 @@ logger = logging.getLogger(__name__)
 STEP_BYTES = 1 << 20
 MAX_PREFERRED = 100_000  # replicas that do not exist yet, for which a user has chosen a directory
 UUID_HEX = "0" * 32
-Key = tuple[UUID, int]  # topic id, partition
 
 
 class ReplicaMoves:
@@ -53,10 +52,10 @@ class ReplicaMoves:
         self._throttle = throttle
         self._clock = clock
         self._claim_changed = claim_changed
-        self._claims: dict[Key, tuple[DirectoryId, asyncio.Future[None]]] = {}
+        self._claims: dict[TopicIdPartition, tuple[DirectoryId, asyncio.Future[None]]] = {}
         self._moved = moved
         self._running = asyncio.Semaphore(max_moves)
-        self._tasks: dict[Key, asyncio.Task[None]] = {}
+        self._tasks: dict[TopicIdPartition, asyncio.Task[None]] = {}
         self._preferred: dict[tuple[str, int], str] = {}
 
     # Requests of users
@@ -136,7 +135,7 @@ class ReplicaMoves:
             task.cancel()
         self._tasks.clear()
 
-    def _ended(self, key: Key, task: "asyncio.Task[None]") -> None:
+    def _ended(self, key: TopicIdPartition, task: "asyncio.Task[None]") -> None:
         if self._tasks.get(key) is task:
             del self._tasks[key]
         if not task.cancelled() and (error := task.exception()) is not None:

@@ -85,10 +85,6 @@ class DelayedFetch:
         """End the wait as if its time were over."""
         self._end(False)
 
-    def call_when_done(self, callback: Callable[[], None]) -> None:
-        """Call `callback` in the loop's next turn, so that one answer has all the data added in this turn."""
-        self._future.add_done_callback(lambda _: callback())
-
     async def wait(self) -> bool:
         """Return whether to look again; False if the time is over."""
         try:

@@ -17,7 +17,7 @@ from itertools import islice
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.ids import BrokerEpoch, NodeId
+from kcli_protocol.ids import BrokerEpoch, NodeId, TopicIdPartition
 from kcli_protocol.messages.alter_partition import (
     AlterPartitionRequest,
     AlterPartitionResponse,
@@ -36,7 +36,6 @@ RETRY_MS, RETRY_MAX_MS = 50, 1_000
 PARTITIONS_A_REQUEST = 250  # so that the controller is not blocked for long
 REFUSED = (ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED)
 Send = Callable[[AlterPartitionRequest], Awaitable[AlterPartitionResponse]]
-Key = tuple[UUID, int]
 Proposal = tuple[Partition, PartitionLeader, ProposeIsr]
 
 
@@ -46,8 +45,8 @@ class AlterPartitionManager:
         self._node_id = node
         self._broker_epoch = broker_epoch
         self._send_request = send
-        self._proposals: dict[Key, Proposal] = {}
-        self._delayed: set[Key] = set()  # refused a moment ago
+        self._proposals: dict[TopicIdPartition, Proposal] = {}
+        self._delayed: set[TopicIdPartition] = set()  # refused a moment ago
         self._refusals = 0  # answers in a row with refused changes
         self.shrinks = self.expands = self.refused = 0  # since the start
         self._task: asyncio.Task[None] | None = None
@@ -81,7 +80,7 @@ class AlterPartitionManager:
         finally:
             self._task = None
 
-    def _due_proposals(self) -> Iterator[tuple[Key, Proposal]]:
+    def _due_proposals(self) -> Iterator[tuple[TopicIdPartition, Proposal]]:
         """The proposals to send now, oldest first. Those that the metadata has overtaken are removed."""
         for key, row in list(self._proposals.items()):
             if not _is_pending(*row):
@@ -89,7 +88,7 @@ class AlterPartitionManager:
             elif key not in self._delayed:
                 yield key, row
 
-    async def _send(self, sent: Mapping[Key, Proposal]) -> bool:
+    async def _send(self, sent: Mapping[TopicIdPartition, Proposal]) -> bool:
         """Send one request, and handle its answer; return whether there was one."""
         topics: dict[UUID, list[RequestPartitionData]] = {}
         for (topic_id, index), (_, leader, proposal) in sent.items():
@@ -111,7 +110,7 @@ class AlterPartitionManager:
             asyncio.get_running_loop().call_later(_delay_s(self._refusals), self._retry, refused)
         return True
 
-    def _retry(self, keys: set[Key]) -> None:
+    def _retry(self, keys: set[TopicIdPartition]) -> None:
         self._delayed -= keys
         self._start()
 
@@ -128,7 +127,7 @@ class AlterPartitionManager:
             partition_epoch=proposal.partition_epoch,
         )
 
-    def _handle_result(self, key: Key, sent: Proposal, row: ResponsePartitionData | None) -> bool:
+    def _handle_result(self, key: TopicIdPartition, sent: Proposal, row: ResponsePartitionData | None) -> bool:
         """Apply the result of a proposal; return False if it was refused."""
         if self._proposals.get(key) is not sent:
             return True

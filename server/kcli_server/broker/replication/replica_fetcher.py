@@ -25,7 +25,7 @@ from uuid import UUID
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.ids import BrokerEpoch, NodeId
+from kcli_protocol.ids import BrokerEpoch, NodeId, TopicIdPartition
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, PartitionData, ReplicaState
 from kcli_protocol.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -36,7 +36,7 @@ from kcli_server.broker.replication.replication_throttles import ReplicationThro
 from kcli_server.config import NodeConfig
 from kcli_server.net.node_client import NodeClient, NodeClientLimits, Unreachable
 from kcli_server.ports import Clock
-from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
+from kcli_server.replication.fetch_session_handler import FetchSessionHandler
 from kcli_server.replication.partition_follower import BackOff, Locate, Position
 
 logger = logging.getLogger(__name__)
@@ -97,7 +97,7 @@ class ReplicaFetcherManager:
         self._address_of = address_of
         self._connect = connect
         self._fetchers: dict[NodeId, ReplicaFetcher] = {}
-        self._leaders: dict[Key, NodeId] = {}  # of the partitions that are fetched
+        self._leaders: dict[TopicIdPartition, NodeId] = {}  # of the partitions that are fetched
         self.leaving = False  # the node is in a controlled shutdown, and begins to follow nothing more
 
     def assign(self, partition: Partition) -> None:
@@ -150,7 +150,7 @@ class ReplicaFetcherManager:
             self._fetchers[leader] = ReplicaFetcher(self._environment, leader, self._connect(*address))
         return self._fetchers[leader]
 
-    def _stop_fetching(self, key: Key) -> None:
+    def _stop_fetching(self, key: TopicIdPartition) -> None:
         leader = self._leaders.pop(key, None)
         if leader is None:
             return
@@ -171,12 +171,12 @@ class ReplicaFetcher:
         self._throttles = environment.throttles
         self._clock = environment.clock
         self._hooks = environment.hooks
-        self.partitions: dict[Key, Partition] = {}
-        self._catching_up: set[Key] = set()  # partitions that are not in sync
-        self._throttled: set[Key] = set()  # those of them that are fetched under a throttle
+        self.partitions: dict[TopicIdPartition, Partition] = {}
+        self._catching_up: set[TopicIdPartition] = set()  # partitions that are not in sync
+        self._throttled: set[TopicIdPartition] = set()  # those of them that are fetched under a throttle
         self._session = FetchSessionHandler()
-        self._failures: dict[Key, int] = {}
-        self._timers: dict[Key, asyncio.TimerHandle] = {}
+        self._failures: dict[TopicIdPartition, int] = {}
+        self._timers: dict[TopicIdPartition, asyncio.TimerHandle] = {}
         self._has_partitions = asyncio.Event()
         self._closed = False
         self._failed_requests = 0  # in a row
@@ -198,7 +198,7 @@ class ReplicaFetcher:
         if requested is None or (requested.current_leader_epoch, requested.fetch_offset) != position:
             self._schedule(key, partition)
 
-    def leave(self, key: Key) -> None:
+    def leave(self, key: TopicIdPartition) -> None:
         self._failures.pop(key, None)
         self._pause(key)
         self._catching_up.discard(key)
@@ -292,7 +292,7 @@ class ReplicaFetcher:
             if code not in (ErrorCode.FETCH_SESSION_ID_NOT_FOUND, ErrorCode.INVALID_FETCH_SESSION_EPOCH):
                 raise Rejected(code)
             return
-        out_of_range: list[tuple[Key, Position]] = []
+        out_of_range: list[tuple[TopicIdPartition, Position]] = []
         for topic in response.responses:
             for row in topic.partitions:
                 key = topic.topic_id, row.partition_index
@@ -306,7 +306,9 @@ class ReplicaFetcher:
         if out_of_range:
             await self._find_leader_ranges(out_of_range)
 
-    def _handle_partition(self, key: Key, position: Position, row: PartitionData, *, synced: bool = False) -> bool:
+    def _handle_partition(
+        self, key: TopicIdPartition, position: Position, row: PartitionData, *, synced: bool = False
+    ) -> bool:
         """Apply the answer for one partition; return whether its log ends outside of the leader's log."""
         partition = self.partitions[key]
         if row.records and not synced and partition.log.roll_needs_sync(len(row.records)):
@@ -333,7 +335,7 @@ class ReplicaFetcher:
         self._schedule(key, partition)
         return False
 
-    def _sync_first(self, key: Key, partition: Partition, position: Position, row: PartitionData) -> None:
+    def _sync_first(self, key: TopicIdPartition, partition: Partition, position: Position, row: PartitionData) -> None:
         self._pause(key)
         row.records = bytes(row.records)  # type: ignore[arg-type]  # the receive buffer is reused
 
@@ -351,7 +353,7 @@ class ReplicaFetcher:
                 self._pause(key)
                 self._timers[key] = asyncio.get_running_loop().call_later(wait_ms / 1000, self._resume, key)
 
-    def _max_bytes(self, key: Key, partition: Partition) -> int:
+    def _max_bytes(self, key: TopicIdPartition, partition: Partition) -> int:
         """How many bytes to request of a partition at a time."""
         if partition.in_sync or not self._throttles.throttles_follower(partition.topic, partition.index):
             self._throttled.discard(key)
@@ -361,7 +363,7 @@ class ReplicaFetcher:
         share = max(throttle.allowance(self._clock.now_ms()), throttle.least) // len(self._throttled)
         return min(max(share, 1), self._settings.partition_bytes)
 
-    async def _find_leader_ranges(self, out_of_range: list[tuple[Key, Position]]) -> None:
+    async def _find_leader_ranges(self, out_of_range: list[tuple[TopicIdPartition, Position]]) -> None:
         """Ask where the leader's logs begin and end, and continue there."""
         ends, starts = await self._list_offsets(out_of_range, LATEST), await self._list_offsets(out_of_range, EARLIEST)
         for key, position in out_of_range:
@@ -381,7 +383,9 @@ class ReplicaFetcher:
             else:
                 self._back_off(key)
 
-    async def _list_offsets(self, out_of_range: list[tuple[Key, Position]], timestamp: int) -> dict[Key, int]:
+    async def _list_offsets(
+        self, out_of_range: list[tuple[TopicIdPartition, Position]], timestamp: int
+    ) -> dict[TopicIdPartition, int]:
         """The first or last offset of these partitions at the leader, for those where it gives one."""
         rows: dict[str, list[ListOffsetsPartition]] = {}
         ids: dict[str, UUID] = {}
@@ -405,7 +409,7 @@ class ReplicaFetcher:
             if not row.error_code and topic.name in ids
         }
 
-    def _schedule(self, key: Key, partition: Partition) -> None:
+    def _schedule(self, key: TopicIdPartition, partition: Partition) -> None:
         follower = partition.follower
         if follower is None or partition.log.failed:
             return self._pause(key)
@@ -427,17 +431,17 @@ class ReplicaFetcher:
         )
         return self._has_partitions.set()
 
-    def _on_truncated(self, key: Key, partition: Partition) -> None:
+    def _on_truncated(self, key: TopicIdPartition, partition: Partition) -> None:
         """The log was truncated to what the leader has: fetch what follows."""
         if self.partitions.get(key) is partition and not self._closed:
             self._schedule(key, partition)
 
-    def _pause(self, key: Key) -> None:
+    def _pause(self, key: TopicIdPartition) -> None:
         self._stop_waiting(key)
         self._throttled.discard(key)
         self._session.forget(key)
 
-    def _back_off(self, key: Key) -> None:
+    def _back_off(self, key: TopicIdPartition) -> None:
         self._pause(key)
         if not self.partitions[key].log.failed:
             failures = self._failures.get(key, 0)
@@ -445,10 +449,10 @@ class ReplicaFetcher:
             delay_s = self._settings.delay_s(failures)
             self._timers[key] = asyncio.get_running_loop().call_later(delay_s, self._resume, key)
 
-    def _resume(self, key: Key) -> None:
+    def _resume(self, key: TopicIdPartition) -> None:
         self._schedule(key, self.partitions[key])
 
-    def _stop_waiting(self, key: Key) -> None:
+    def _stop_waiting(self, key: TopicIdPartition) -> None:
         timer = self._timers.pop(key, None)
         if timer is not None:
             timer.cancel()

@@ -23,6 +23,8 @@ OPTIONS = {
 RELEASED = Path(__file__).with_name("released_options.txt")
 # These ask before they read much, or mostly start and stop local nodes.
 ASK_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster pull"}
+# These options mean the same in every command that has them, and show it by their metavar.
+SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}
 NO_DRY_RUN = "This command has no dry run. Nothing was changed."
 NAMED_LIKE_A_QUANTITY = re.compile(
     r"(timeout|interval|-ms|-seconds|-period|duration|window|delay|pause|bytes|-size|throttle|memory|-rate)$"
@@ -111,10 +113,8 @@ def test_every_tool_with_a_history_is_part_of_that_of_kcli_and_has_undo():
 
 
 def test_options_of_the_same_name_take_the_same_kind_of_value():
-    metavars = {
-        option: {OPTIONS[name][option].metavar for name in commands_with(option)} for option in conventions.SAME_MEANING
-    }
-    assert metavars == {option: {metavar} for option, metavar in conventions.SAME_MEANING.items()}
+    metavars = {option: {OPTIONS[name][option].metavar for name in commands_with(option)} for option in SAME_MEANING}
+    assert metavars == {option: {metavar} for option, metavar in SAME_MEANING.items()}
 
 
 def test_every_duration_and_size_has_a_metavar_that_takes_units():

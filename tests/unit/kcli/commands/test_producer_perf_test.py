@@ -12,7 +12,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.commands.producer_perf_test import _repeat_options
+from kcli.commands.producer_perf_test import repeat_property_options
 from kcli.perf import hdr_histogram
 from tests.support.consoles import SCHEMAS, SECONDS, Kcli
 from tests.support.log_broker import DROP, LOSE, MOVE
@@ -211,7 +211,7 @@ def test_invalid_options_are_reported_in_two_lines(kcli: Kcli, options: str, mes
 
 def test_property_options_take_several_values() -> None:
     line = "--topic t --producer-props a=1 b=2 --num-records 5 --command-property=c=3 d=4 -x"
-    assert _repeat_options(line.split()) == [
+    assert repeat_property_options(line.split()) == [
         *("--topic", "t", "--producer-props", "a=1", "--producer-props", "b=2", "--num-records", "5"),
         *("--command-property=c=3", "d=4", "-x"),
     ]

@@ -48,7 +48,7 @@ def test_header_is_decoded_at_an_offset() -> None:
     [
         ({"codec": 3}, {"codec": 3}),
         ({"timestamp_type": 1}, {"timestamp_type": 1}),
-        ({"transactional": True, "producer_id": 1}, {"is_transactional": True, "has_producer_id": True}),
+        ({"transactional": True, "producer_id": 1}, {"is_transactional": True, "producer_id": 1}),
         ({"control": True}, {"is_control": True}),
         ({"delete_horizon_ms": 5}, {"has_delete_horizon": True, "base_timestamp": 5}),
     ],

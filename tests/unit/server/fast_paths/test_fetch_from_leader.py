@@ -8,13 +8,13 @@ import pytest
 
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.ids import BrokerEpoch
+from kcli_protocol.ids import BrokerEpoch, TopicIdPartition
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, ReplicaState
 from kcli_protocol.records import batch
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.fast_paths.fetch_from_leader import FetchFromLeader
 from kcli_server.fast_paths.fetch_response_template import FetchResponseTemplate
-from kcli_server.replication.fetch_session_handler import FetchSessionHandler, Key
+from kcli_server.replication.fetch_session_handler import FetchSessionHandler
 from tests.support.broker_partition import ID, World, registered
 
 VERSION = 18
@@ -30,7 +30,7 @@ class Following:
         self.partition = self.world.become(registered(leader=2, isr=(1, 2), replicas=(1, 2), epoch=4))
         self.partition.log.append_as_follower(self.batch(0))
         self.session, self.answers, self.broker_epoch = FetchSessionHandler(), 0, 7
-        self.joining: set[Key] = set()
+        self.joining: set[TopicIdPartition] = set()
         self.want = FetchPartition(0, 4, 1, 4, 0, 1 << 20)
         self.session.request()
         self.session.on_response(FetchResponse(session_id=SESSION))

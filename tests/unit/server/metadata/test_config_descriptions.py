@@ -43,6 +43,11 @@ NAMES = {
 }
 
 
+def describe_topic(metadata: Image, broker: BrokerSettings, name: str) -> list[DescribedConfig]:
+    defaults = config_descriptions.describe_topic_defaults(broker)
+    return config_descriptions.with_overrides(defaults, metadata.config(ResourceType.TOPIC, name))
+
+
 def image(*rows: tuple[ResourceType, str, str, str]) -> Image:
     least = r.ConfigRecord(ResourceType.BROKER, "", "min.insync.replicas", "1")
     topic = r.TopicRecord("orders", TopicId(ZERO_UUID))
@@ -70,9 +75,7 @@ def entry_named(entries: list[DescribedConfig], name: str) -> DescribedConfig:
 
 def test_a_topic_is_described_as_by_kafka() -> None:
     found = image()
-    assert format_entries(
-        config_descriptions.describe_topic(found, broker_settings(found, STATIC, 1), "orders")
-    ) == recorded("topic")
+    assert format_entries(describe_topic(found, broker_settings(found, STATIC, 1), "orders")) == recorded("topic")
 
 
 def test_a_broker_is_described_as_by_kafka() -> None:
@@ -95,7 +98,7 @@ def test_values_of_the_topic_override_those_of_the_broker() -> None:
         (ResourceType.TOPIC, "orders", "cleanup.policy", "compact,delete"),
         (ResourceType.TOPIC, "orders", "retention.ms", "60000"),
     )
-    entries = config_descriptions.describe_topic(found, BrokerSettings(), "orders")
+    entries = describe_topic(found, BrokerSettings(), "orders")
     assert [format_entry(entry) for entry in entries if entry.source is Source.TOPIC] == [
         "cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, "
         "DEFAULT_CONFIG:log.cleanup.policy=delete}",
@@ -104,11 +107,9 @@ def test_values_of_the_topic_override_those_of_the_broker() -> None:
 
 
 def test_synonyms_start_with_the_broker_setting_that_has_the_unit_of_the_topic() -> None:
-    hours = config_descriptions.describe_topic(image(), BrokerSettings({"log.retention.hours": "1"}), "orders")
+    hours = describe_topic(image(), BrokerSettings({"log.retention.hours": "1"}), "orders")
     assert format_entry(entry_named(hours, "retention.ms")) == "retention.ms=3600000 sensitive=false synonyms={}"
-    exact = config_descriptions.describe_topic(
-        image(), BrokerSettings({"log.retention.hours": "1", "log.retention.ms": "5"}), "orders"
-    )
+    exact = describe_topic(image(), BrokerSettings({"log.retention.hours": "1", "log.retention.ms": "5"}), "orders")
     assert format_entry(entry_named(exact, "retention.ms")) == (
         "retention.ms=5 sensitive=false synonyms={STATIC_BROKER_CONFIG:log.retention.ms=5, "
         "STATIC_BROKER_CONFIG:log.retention.hours=1, DEFAULT_CONFIG:log.retention.hours=168}"
@@ -167,7 +168,7 @@ def test_client_metrics_show_set_values_and_defaults() -> None:
 
 
 def test_entries_have_a_type_and_documentation() -> None:
-    entry = entry_named(config_descriptions.describe_topic(image(), BrokerSettings(), "orders"), "retention.bytes")
+    entry = entry_named(describe_topic(image(), BrokerSettings(), "orders"), "retention.bytes")
     assert (entry.type, entry.documentation) == (
         Type.LONG,
         "The size of a partition above which old segments are deleted; -1: no limit.",
@@ -175,7 +176,7 @@ def test_entries_have_a_type_and_documentation() -> None:
 
 
 def test_only_requested_settings_are_returned() -> None:
-    entries = config_descriptions.describe_topic(image(), BrokerSettings(), "orders")
+    entries = describe_topic(image(), BrokerSettings(), "orders")
     assert [
         config.name for config in config_descriptions.select_configs(entries, ["retention.ms", "no.such", "flush.ms"])
     ] == [

@@ -12,7 +12,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.commands.console_producer import TuningOptions, _settings
+from kcli.commands.console_producer import TuningOptions, producer_configs
 from kcli.commands.console_producer.sender import MAX_REPORTED
 from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill
 from tests.support.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE
@@ -279,12 +279,12 @@ def test_an_invalid_line_on_a_terminal_does_not_end_the_input(kcli: Kcli, monkey
 def test_settings_are_merged_like_kafkas() -> None:
     """An option that was typed, else the file or a property, else the tool's default."""
     typed = TuningOptions(**dict.fromkeys(TuningOptions._fields))._replace(timeout=7, batch_size=100)
-    merged = _settings({"linger.ms": "5", "acks": "1", "other": "x"}, typed)
+    merged = producer_configs({"linger.ms": "5", "acks": "1", "other": "x"}, typed)
     assert {key: merged[key] for key in ("linger.ms", "acks", "retries", "batch.size", "other", "client.id")} == {
         "linger.ms": "7", "acks": "1", "retries": "3", "batch.size": "100", "other": "x",
         "client.id": "console-producer",
     }  # fmt: skip
-    assert _settings({}, typed._replace(max_partition_memory_bytes=456))["batch.size"] == "456"
+    assert producer_configs({}, typed._replace(max_partition_memory_bytes=456))["batch.size"] == "456"
 
 
 @pytest.mark.parametrize(

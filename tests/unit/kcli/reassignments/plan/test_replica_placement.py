@@ -4,7 +4,7 @@ from collections.abc import Callable
 from itertools import combinations, product
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
 from kcli.client.model import Broker, TopicPartition
@@ -50,11 +50,10 @@ def check_moves(layout: ReplicaLayout, moves: dict[TopicPartition, Replicas]) ->
         assert row != layout.partitions[key], "a move without a change"
 
 
-@given(layouts(), st.integers(1, 6))
-def test_a_drained_broker_is_empty_and_nothing_else_moves(layout: ReplicaLayout, leaving: int) -> None:
-    rest = len(layout.brokers) - (leaving in layout.brokers)
-    if leaving not in layout.brokers or any(len(row) > rest for row in layout.partitions.values() if leaving in row):
-        return
+@given(layouts(), st.data())
+def test_a_drained_broker_is_empty_and_nothing_else_moves(layout: ReplicaLayout, data: st.DataObject) -> None:
+    leaving = data.draw(st.sampled_from(sorted(layout.brokers)))
+    assume(all(len(row) < len(layout.brokers) for row in layout.partitions.values() if leaving in row))
     moves = drain(layout, [leaving])
     after = layout.after(moves)
     check_moves(layout, moves)
@@ -67,8 +66,7 @@ def test_a_drained_broker_is_empty_and_nothing_else_moves(layout: ReplicaLayout,
 
 @given(layouts(), st.integers(1, 4))
 def test_a_new_replication_factor_copies_as_little_as_possible(layout: ReplicaLayout, factor: int) -> None:
-    if factor > len(layout.brokers):
-        return
+    assume(factor <= len(layout.brokers))
     moves = set_replication_factor(layout, ".*", factor)
     check_moves(layout, moves)
     after = layout.after(moves)

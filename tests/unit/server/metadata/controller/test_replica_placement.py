@@ -2,7 +2,7 @@ from collections import Counter
 from random import Random
 
 import pytest
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -80,8 +80,7 @@ clusters = st.lists(st.tuples(racks, st.booleans()), min_size=1, max_size=9).map
 def test_every_placement_is_valid(brokers: list[UsableBroker], count: int, data: st.DataObject, seed: int) -> None:
     brokers_by_id = {broker.broker_id: broker for broker in brokers}
     factor = data.draw(st.integers(1, len(brokers)))
-    if all(broker.fenced for broker in brokers):
-        return
+    assume(not all(broker.fenced for broker in brokers))
     placed = place_replicas(brokers, count, factor, Random(seed).randrange)
     assert len(placed) == count
     for replicas in placed:

@@ -4,9 +4,6 @@ from typing import Any
 
 import pytest
 
-from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import ProducerSettings
-from kcli.client.pipeline.network import Network
 from kcli.client.producer.txn.transaction import (
     AddPartitions,
     EndTransaction,
@@ -15,7 +12,7 @@ from kcli.client.producer.txn.transaction import (
     ProducerEpoch,
     Request,
 )
-from kcli.client.producer.txn.transactional_producer import TransactionRequests, _errors
+from kcli.client.producer.txn.transactional_producer import partition_errors, request_message
 from kcli_protocol.messages.add_partitions_to_txn import (
     AddPartitionsToTxnPartitionResult,
     AddPartitionsToTxnRequest,
@@ -32,7 +29,7 @@ TOPICS = [AddPartitionsToTxnTopic("a", (0,)), AddPartitionsToTxnTopic("b", (0, 1
 
 
 @pytest.mark.parametrize(
-    ("asked", "expected"),
+    ("request_", "expected"),
     [
         (FindCoordinator("x"), FindCoordinatorRequest("x", 1)),
         (InitProducerId(ME), InitProducerIdRequest("x", 60_000, 7, 3)),
@@ -40,12 +37,10 @@ TOPICS = [AddPartitionsToTxnTopic("a", (0,)), AddPartitionsToTxnTopic("b", (0, 1
         (EndTransaction(ME, committed=True), EndTxnRequest("x", 7, 3, committed=True)),
     ],
 )
-def test_requests(asked: Request, expected: Any) -> None:
-    settings = ProducerSettings.of({"transactional.id": "x", "transaction.timeout.ms": "60000"}, transactions=True)
-    with Network(Connection((("h", 1),), {})) as network:
-        assert TransactionRequests(network, settings)._message(asked) == expected
+def test_each_request_has_its_protocol_message(request_: Request, expected: Any) -> None:
+    assert request_message(request_, "x", transaction_timeout_ms=60_000) == expected
 
 
-def test_partitions_that_were_announced() -> None:
+def test_add_partitions_to_txn_has_an_error_for_each_partition() -> None:
     rows = [AddPartitionsToTxnTopicResult("t", [AddPartitionsToTxnPartitionResult(1, 29)])]
-    assert _errors(AddPartitionsToTxnResponse(results_by_topic_v3_and_below=rows)) == {("t", 1): 29}
+    assert partition_errors(AddPartitionsToTxnResponse(results_by_topic_v3_and_below=rows)) == {("t", 1): 29}
