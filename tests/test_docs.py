@@ -108,7 +108,7 @@ def test_names_commands_and_options_in_the_pages_exist() -> None:
     assert [f"{page.name}: {text}" for page in pages for text in missing_in_page(page.read_text())] == []
 
 
-def test_what_docstrings_and_comments_mention_exists() -> None:
+def test_paths_and_names_in_docstrings_and_comments_exist() -> None:
     missing = []
     for module, source in mentions.sources().items():
         prose = "\n".join(mentions.PROSE.findall(source))

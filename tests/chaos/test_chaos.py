@@ -14,7 +14,7 @@ SEED = 4
 
 
 @pytest.mark.timeout(600)
-def test_what_was_acknowledged_survives_kills_of_any_node(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_acknowledged_records_survive_kills_of_any_node(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     report = Campaign(PLAN, tmp_path, SEED, print).run()
     story = f"seed {SEED}, in {tmp_path}\n{capsys.readouterr().out}"
     assert not report.anomalies, "\n".join([story, *map(str, report.anomalies[:10])])

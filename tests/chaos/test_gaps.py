@@ -25,7 +25,7 @@ def test_a_gap_may_begin_before_the_fault_and_ends_with_its_window_for_then_the_
     assert gaps.longest(times, 2 * S, 3 * S) == (2.0, "a")
 
 
-def test_what_comes_no_more_is_a_gap_too() -> None:
+def test_the_time_after_the_last_acknowledgement_is_a_gap() -> None:
     times = gaps.acknowledgements(ok("a", 1, 2))
     assert gaps.longest(times, S, 5 * S) == (3.0, "a")
 

@@ -31,7 +31,7 @@ def write(disk: NotingDisk, path: Path, data: bytes, *, synced: int, name_synced
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_what_was_synced_stays_and_of_the_rest_a_beginning(tmp_path: Path, disk: NotingDisk, seed: int) -> None:
+def test_a_power_cut_keeps_synced_bytes_and_a_prefix_of_the_rest(tmp_path: Path, disk: NotingDisk, seed: int) -> None:
     write(disk, tmp_path / "data" / "log", b"abcdef", synced=3)
     log = left(tmp_path, seed)["log"]
     assert b"abcdef".startswith(log)
@@ -56,7 +56,7 @@ def test_a_file_is_as_long_as_it_was_cut_to_even_if_more_was_synced(tmp_path: Pa
     assert len(log) >= 2
 
 
-def test_what_was_replaced_or_is_older_than_the_journal_is_whole(tmp_path: Path, disk: NotingDisk) -> None:
+def test_replaced_files_and_files_older_than_the_journal_stay_whole(tmp_path: Path, disk: NotingDisk) -> None:
     (tmp_path / "data" / "old").write_bytes(b"old")
     disk.replace(str(tmp_path / "data" / "new"), b"new")
     assert left(tmp_path) == {"new": b"new", "old": b"old"}

@@ -67,7 +67,7 @@ def test_topics_are_made_described_grown_and_deleted(broker: Node, admin: Any) -
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_what_cannot_be_is_refused_and_changes_nothing(admin: Any, topic: Any, error: str) -> None:
+def test_an_invalid_topic_is_rejected_and_not_created(admin: Any, topic: Any, error: str) -> None:
     before = set(admin.list_topics(timeout=WAIT_S).topics)
     assert list(results(admin.create_topics([topic])).values()) == [error]
     assert set(admin.list_topics(timeout=WAIT_S).topics) == before

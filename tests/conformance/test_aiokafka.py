@@ -77,7 +77,7 @@ def test_members_share_and_take_over_and_read_on(node: Node) -> None:
     asyncio.run(main())
 
 
-def test_what_is_committed_is_read_and_what_is_aborted_is_not(node: Node) -> None:
+def test_committed_transactions_are_consumed_and_aborted_ones_are_not(node: Node) -> None:
     topic = create_topic(node.bootstrap)
     place = TopicPartition(topic, 0)
 

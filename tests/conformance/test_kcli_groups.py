@@ -35,7 +35,7 @@ def node(tmp_path_factory: pytest.TempPathFactory, broker_kind: type[Node]) -> I
 
 
 @pytest.mark.parametrize("protocol", ["range", "consumer"])
-def test_what_was_printed_is_committed_and_the_next_one_goes_on(node: Node, protocol: str) -> None:
+def test_printed_records_are_committed_and_the_next_member_continues(node: Node, protocol: str) -> None:
     topic = create_topic(node.bootstrap, partitions=2)
     for partition in range(2):
         produce(node.bootstrap, topic, VALUES, partition=partition)

@@ -61,7 +61,7 @@ def committed(node: Node, topic: str) -> list[bytes]:
     raise AssertionError(f"nothing comes behind {len(values)} records")
 
 
-def test_what_is_committed_is_read_and_what_is_aborted_is_not(broker: Node) -> None:
+def test_committed_transactions_are_consumed_and_aborted_ones_are_not(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     with producer(broker, "a", batch_size="500") as first:
         for part in (VALUES[:10], VALUES[10:300], VALUES[300:]):

@@ -11,7 +11,7 @@ from tests.support.workload import Workload
 KILLS, BETWEEN, PARTITIONS = 2, 2000, 3
 
 
-def test_what_was_acknowledged_survives_kill_9(tmp_path: Path, broker_kind: type[Node]) -> None:
+def test_acknowledged_records_survive_kill_9(tmp_path: Path, broker_kind: type[Node]) -> None:
     rng = Random(3)
     with broker_kind(tmp_path, {"log.segment.bytes": "1048576"}) as node:
         topic = create_topic(node.bootstrap, partitions=PARTITIONS)

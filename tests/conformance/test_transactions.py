@@ -35,7 +35,7 @@ def committed(node: Node, topic: str) -> list[bytes]:
     return values
 
 
-def test_what_is_committed_is_read_and_what_is_aborted_is_not(broker: Node) -> None:
+def test_committed_transactions_are_consumed_and_aborted_ones_are_not(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     writer = producer(broker, "a")
     write(writer, topic, b"1", b"2")

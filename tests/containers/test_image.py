@@ -66,7 +66,7 @@ def test_a_container_that_is_stopped_while_it_starts_does_not_wait_to_be_killed(
         assert kafka.stop() == 0
 
 
-def test_what_is_missing_is_reported_where_kafkas_image_reports_it(docker: Engine) -> None:
+def test_a_missing_variable_is_reported_as_in_kafkas_image(docker: Engine) -> None:
     wrong = docker.run("wrong", {"KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9092", "CLUSTER_ID": "x"})
     assert wrong.wait() == 1
     assert wrong.log.endswith("SSL is enabled.\nKAFKA_SSL_KEYSTORE_FILENAME environment variable not set\n")

@@ -277,7 +277,7 @@ KEEPING_DATA = (
         old="followlinks=True",
         new="followlinks=False",
         harm="a prune deletes the topics of a linked directory",
-        tests=(f"{PRUNE_TESTS}::test_what_a_linked_directory_declares_is_not_pruned",),
+        tests=(f"{PRUNE_TESTS}::test_topics_declared_in_a_linked_directory_are_not_pruned",),
     ),
     GuardBug(
         name="patterns-match-the-schemas-topic",

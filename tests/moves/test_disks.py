@@ -37,7 +37,7 @@ def test_the_copies_of_another_operator_count_with_their_full_size(story):
     assert report.failures == ("bobs-0: There is no room: /data on broker 2 would be 250.0 MB above 95% of 1.0 GB.",)
 
 
-def test_what_is_written_during_a_throttled_copy_counts(story):
+def test_records_produced_during_a_throttled_move_need_disk_space(story):
     story.topic("t", (0,), megabytes=800, write_rate=MB)
     story.ann.apply(plan(t=[(1,)]), options(10), write_rates={("t", 0): MB})
     story.play(5, story.ann)

@@ -187,7 +187,7 @@ def test_a_removal_comes_undone_until_the_folder_is_synced() -> None:
     assert outcomes(disk, content("/d/f")) == {None}
 
 
-def test_what_needs_a_lost_change_is_lost_with_it() -> None:
+def test_a_change_that_depends_on_a_lost_change_is_lost_with_it() -> None:
     """A file cannot survive the folder it is in, nor a rename the file it renames."""
     disk = MemoryDisk()
     disk.make_dirs("/d/sub")

@@ -136,7 +136,7 @@ def test_a_process_can_be_killed_by_what_it_calls() -> None:
     assert seen == []
 
 
-def test_what_is_still_running_at_the_end_is_cancelled_in_order() -> None:
+def test_tasks_that_still_run_at_the_end_are_cancelled_in_order() -> None:
     seen: list[int] = []
 
     async def runs(number: int) -> None:

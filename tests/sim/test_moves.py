@@ -165,7 +165,7 @@ def test_a_move_is_given_up_by_moving_back_and_leaves_nothing() -> None:
     play(main, DIRS)
 
 
-def test_what_cannot_be_moved_is_refused_and_what_is_to_come_is_remembered() -> None:
+def test_impossible_moves_are_rejected_and_a_future_replica_is_remembered() -> None:
     async def main(three: Three) -> None:
         assert await move(three, 1, "/nowhere") == ErrorCode.LOG_DIR_NOT_FOUND
         assert await move(three, 1, TWO, "none") == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

@@ -33,7 +33,7 @@ SEEDS = seeds(1, thorough=12)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_what_the_controller_acknowledged_stays(seed: int) -> None:
+def test_acknowledged_metadata_changes_are_never_lost(seed: int) -> None:
     quorum_world.run(seed)
 
 
@@ -183,7 +183,7 @@ def test_a_second_node_with_the_same_id_is_refused_while_the_first_lives() -> No
     play(main, combined=3, brokers=1)
 
 
-def test_what_was_answered_survives_a_power_cut_of_all_at_once() -> None:
+def test_acknowledged_metadata_survives_a_power_cut_of_all_nodes() -> None:
     """A majority has it on disk, and not only in memory, before the answer leaves."""
 
     async def main(nodes: SimNodes) -> None:
@@ -202,7 +202,7 @@ def test_what_was_answered_survives_a_power_cut_of_all_at_once() -> None:
     play(main)
 
 
-def test_what_a_voter_must_not_forget_is_on_disk() -> None:
+def test_the_quorum_state_of_each_voter_is_on_disk() -> None:
     async def main(nodes: SimNodes) -> None:
         leader = nodes.leader()
         for node in nodes.nodes:
@@ -288,7 +288,7 @@ def test_a_broker_that_a_new_controller_cannot_reach_is_not_taken_for_dead() -> 
 
 @pytest.mark.parametrize("crash", [False, True])
 @pytest.mark.parametrize("seed", range(4))
-def test_what_a_deposed_controller_wrote_is_cut_off_beside_the_loop(seed: int, crash: bool) -> None:
+def test_the_log_of_a_deposed_controller_is_truncated_off_the_loop(seed: int, crash: bool) -> None:
     """Nobody is told anything that counts on the cut before it is on disk, wherever the power fails."""
 
     async def main() -> None:

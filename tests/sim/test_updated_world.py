@@ -41,7 +41,7 @@ PROPERTIES = {"offsets.topic.num.partitions": str(SHARDS)}
 
 
 @pytest.mark.parametrize("seed", seeds(2, thorough=4))
-def test_what_was_committed_stays_and_transactions_are_whole(seed: int) -> None:
+def test_commits_survive_an_upgrade_and_transactions_stay_atomic(seed: int) -> None:
     assert run(seed).commits > 10
 
 

@@ -84,7 +84,7 @@ def test_a_sound_history_has_no_anomaly() -> None:
         ("unseen", Story().power_cut().sent("a", 0).final()),
     ],
 )
-def test_what_goes_wrong_is_named(name: str, story: Story) -> None:
+def test_each_kind_of_anomaly_is_reported(name: str, story: Story) -> None:
     assert name in story.anomalies()
 
 
@@ -102,7 +102,7 @@ def test_what_goes_wrong_is_named(name: str, story: Story) -> None:
         Story().asked("a", "b").polled(A, B, client="r").end(1),  # of a deposed leader, which this client still asks
     ],
 )
-def test_what_may_happen_is_not_called_wrong(story: Story) -> None:
+def test_a_valid_history_has_no_anomalies(story: Story) -> None:
     assert story.anomalies() == []
 
 

@@ -42,7 +42,7 @@ def test_a_record_is_read_and_written_back_the_same() -> None:
     assert steps[3].kafka == Printed("", "", "timeout")
 
 
-def test_what_differs_from_run_to_run_is_replaced() -> None:
+def test_ids_and_addresses_that_differ_between_runs_are_replaced() -> None:
     place = Place(Path("/tmp/w"), "127.0.0.1:1234", "127.0.0.1:1235")
     raw = (
         "Topic: a\tTopicId: _6uoVUl2TFO_LnujrEtkQw\tx\nY5A2GTzBQk2yiErxsxhabA\n8oKgTfwXTvOPGWGdX6gbcQ\n"

@@ -20,7 +20,7 @@ def test_a_sound_history() -> None:
     assert anomalies(attempt("a", 0, 1), lost, final="0:a 1:a", read="0:a") == set()
 
 
-def test_what_was_aborted_or_never_committed_is_not_read() -> None:
+def test_reading_an_aborted_or_uncommitted_transaction_is_an_anomaly() -> None:
     for bad in (attempt("a", 0, 1, outcome="aborted"), attempt("a", 0, 1, commit_ns=None, outcome="unknown")):
         assert anomalies(bad, final="0:a 1:a") == {"aborted-read"}
 
@@ -46,6 +46,6 @@ def test_offsets_go_with_the_values() -> None:
     assert anomalies(attempt("a", 0, 1), final="0:a 1:a", position=1) == {"unread-offset"}
 
 
-def test_what_was_read_stays() -> None:
+def test_losing_a_record_that_was_consumed_is_an_anomaly() -> None:
     sound = attempt("b", 0, outcome="unknown")
     assert anomalies(attempt("a", 0, 1), sound, final="0:a 1:a", read="0:b") == {"lost-read"}

@@ -99,7 +99,7 @@ async def test_every_version_is_served_with_the_emptiest_of_requests(key: int) -
 
 
 @pytest.mark.parametrize("version", range(3, 13))
-async def test_what_is_produced_is_fetched_by_the_next_frame_of_the_same_read(version: int) -> None:
+async def test_a_produced_batch_is_fetched_by_the_next_frame_of_the_same_read(version: int) -> None:
     p = plane(a=1)
     service = p.connect()
     data = p.batch(b"hello")
@@ -195,7 +195,7 @@ async def test_assignments_of_a_group_may_be_as_large_as_a_frame_but_not_as_many
 
 
 @pytest.mark.parametrize(("key", "version"), [(999, 0), (-1, 0), (0, 2), (0, 14), (1, -1), (3, 99), (4, 0), (52, 0)])
-async def test_what_is_not_served_ends_the_connection(key: int, version: int) -> None:
+async def test_an_unsupported_api_or_version_closes_the_connection(key: int, version: int) -> None:
     frame = key.to_bytes(2, "big", signed=True) + version.to_bytes(2, "big", signed=True) + bytes(8)
     reason = disconnected(plane().connect(), frame)
     assert reason == f"api key {key} version {version} is not served"
@@ -211,7 +211,7 @@ async def test_what_is_not_served_ends_the_connection(key: int, version: int) ->
         (b"\0", ErrorCode.INVALID_REQUEST),
     ],
 )
-async def test_what_is_not_forwarded_is_refused_with_what_a_broker_of_kafkas_can_act_on(
+async def test_a_request_that_cannot_be_forwarded_gets_an_error_that_kafkas_brokers_handle(
     start: bytes, code: ErrorCode
 ) -> None:
     broker, client = cast(Any, plane().broker), ClientConnection("127.0.0.1", 0, "CONTROLLER")

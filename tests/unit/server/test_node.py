@@ -43,7 +43,7 @@ async def leaders(world: OneNode, name: str) -> list[tuple[int, int]]:
     return [(row.leader_id, row.leader_epoch) for row in response.topics[0].partitions]
 
 
-async def test_what_was_answered_is_there_after_a_power_cut() -> None:
+async def test_created_topics_survive_a_power_cut() -> None:
     world = OneNode()
     await world.start()
     assert await create(world, "first", "second") == [0, 0]

@@ -241,6 +241,6 @@ def test_an_old_spelling_works_with_a_notice():
         ("reassign drain 1 --broker-list 2,3", "--broker-list is --bootstrap-server now."),
     ],
 )
-def test_what_has_no_clear_meaning_is_refused(line, advice):
+def test_an_ambiguous_command_line_is_rejected(line, advice):
     parsed = parse(line)
     assert (parsed.command, parsed.err.splitlines()[-1]) == (None, advice)

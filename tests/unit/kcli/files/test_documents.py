@@ -108,7 +108,7 @@ def test_a_document_is_read_in_the_encoding_that_it_has(encoding: str) -> None:
         ('{"deleted" ["a"]}', None),
     ],
 )
-def test_what_people_write_for_json_gets_advice(text: str, advice: str | None) -> None:
+def test_common_json_mistakes_get_advice(text: str, advice: str | None) -> None:
     with pytest.raises(Setup, match="x is not JSON") as refused:
         documents.parse(text.encode(), SCHEMA, "x")
     assert refused.value.advice == advice
@@ -141,7 +141,7 @@ def test_yaml_has_the_values_that_people_mean(tmp_path: Path) -> None:
         assert [rule["topics"] for rule in read["rules"]] == ["2026-02-30", "größe"]
 
 
-def test_what_is_lacking_is_named() -> None:
+def test_a_missing_field_is_reported() -> None:
     with pytest.raises(Setup, match="the document: it needs one of webhook, command, mail"):
         documents.check({"rules": [{"when": "lag"}]}, "monitor-alerts", "alerts.yaml")
     with pytest.raises(Setup, match=r"rules\[0\].topic: 5 is not of type 'string': put it in quotes"):

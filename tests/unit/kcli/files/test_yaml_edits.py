@@ -92,7 +92,7 @@ def test_forms_that_people_write(ends: str) -> None:
         assert yaml.safe_load(changed(text, a=None, c={"id": 3}))["hosts"].keys() >= {"c"}
 
 
-def test_what_cannot_be_changed_is_reported() -> None:
+def test_yaml_that_cannot_be_edited_is_reported() -> None:
     text = "hosts:\n  a: &a {id: 1}\n  b: *a\n"
     with pytest.raises(Failure, match="uses YAML syntax that kcli cannot edit"):
         apply_values(text, {"hosts": {"a": {"id": 1}, "b": {"id": 2}}}, "it")

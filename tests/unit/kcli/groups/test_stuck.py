@@ -102,7 +102,7 @@ def test_without_the_right_to_read_the_place_is_named():
     assert explained(WATCHED, forbidden) == expected
 
 
-def test_what_is_normal_is_not_reported():
+def test_ordinary_records_are_not_reported_as_the_cause():
     mixed = log({offset: {"value": SchemaId(3)} for offset in range(10, 40, 2)})
     stopped = PLACE._replace(members=0, ahead=0, standing=5)
     assert explained(stopped, mixed) is None

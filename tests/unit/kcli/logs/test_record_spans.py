@@ -44,7 +44,7 @@ def test_both_ways_agree(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(40, thorough=200))
-def test_what_the_quick_way_takes_can_be_read(seed: int) -> None:
+def test_a_batch_that_passes_the_quick_check_can_be_decoded(seed: int) -> None:
     rng = random.Random(seed)
     (batch,) = batches(build.build([drawn(rng) for _ in range(3)]))
     head = batch.head()

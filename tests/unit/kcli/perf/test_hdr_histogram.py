@@ -19,7 +19,7 @@ def measured(seed: int) -> list[tuple[int, int]]:
 
 
 @pytest.mark.parametrize("counts", [EDGES, *map(measured, range(12))])
-def test_what_is_written_comes_back_exactly(counts: list[tuple[int, int]]) -> None:
+def test_a_histogram_survives_a_round_trip(counts: list[tuple[int, int]]) -> None:
     assert hdr_histogram.decoded(hdr_histogram.encoded(counts)) == counts
 
 

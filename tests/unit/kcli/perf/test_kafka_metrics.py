@@ -36,7 +36,7 @@ def test_the_names_are_kafkas() -> None:
     assert set(counted()) <= KAFKAS
 
 
-def test_what_happened_is_counted() -> None:
+def test_the_producer_metrics_count_records_and_requests() -> None:
     found = {name.partition(":{")[0].partition(":")[2]: value for name, value in counted().items() if NODE not in name}
     wanted = {
         "record-send-total": 30,
@@ -72,7 +72,7 @@ def test_a_connection_that_stands_has_been_authenticated_if_that_is_asked_for(pr
     assert metrics["producer-metrics:successful-authentication-total:{client-id=me}"] == expected
 
 
-def test_what_takes_long_is_timed_and_what_nobody_counts_is_not() -> None:
+def test_an_operation_is_timed_only_if_there_is_a_meter() -> None:
     now = [5.0]
     meter = Meter(lambda: now[0])
     for each in (meter, None):
@@ -117,7 +117,7 @@ def test_the_names_are_those_of_kafkas_consumer() -> None:
     assert set(consumed()) < set(consumed(CONSUMER)) < set(consumed(CLASSIC)) <= CONSUMERS
 
 
-def test_what_was_read_is_counted() -> None:
+def test_the_consumer_metrics_count_records_and_fetches() -> None:
     group, tags = "consumer-fetch-manager-metrics", "{client-id=perf-consumer-client"
     found = {
         name.removeprefix(f"{group}:").replace(f":{tags}", "").removesuffix("}"): value
@@ -158,7 +158,7 @@ def test_a_member_reports_its_group() -> None:
     assert {name: found[name] for name in wanted} == wanted
 
 
-def test_what_never_was_is_not_long_ago() -> None:
+def test_the_time_since_an_event_that_never_happened_is_minus_one() -> None:
     meter = Meter(lambda: 0.0)
     meter.close()
     assert {what: row.total for (_, what), row in meter.rows.items()} == {

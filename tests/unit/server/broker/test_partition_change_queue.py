@@ -39,7 +39,7 @@ async def test_a_large_change_takes_turns_and_what_is_not_open_yet_is_not_led_he
     assert (opened(p, "a"), p.broker.applied_offset) == (MANY, p.broker.image.offset)
 
 
-async def test_what_comes_meanwhile_waits_for_its_turn_and_the_latest_counts() -> None:
+async def test_later_changes_wait_for_their_turn_and_the_latest_applies() -> None:
     """Old logs are deleted before new ones of the same name are created; topics that are deleted meanwhile are not
     created at all."""
 
@@ -60,7 +60,7 @@ async def test_closing_ends_it() -> None:
     assert opened(p, "a") == PARTITIONS_A_TURN
 
 
-async def test_what_others_wait_for_goes_first_and_is_reported_when_it_is_done() -> None:
+async def test_urgent_changes_go_first_and_are_reported_when_done() -> None:
     finished, events = asyncio.Event(), list[object]()
     backlog = PartitionChangeQueue(
         SimClock(),

@@ -33,7 +33,7 @@ from tests.unit.server.handlers.worlds import plane
 TWO = NodeId(2)
 
 
-async def test_what_there_is_comes_at_once() -> None:
+async def test_available_records_are_returned_at_once() -> None:
     p = plane(a=2)
     append(p, n=3)
     answered = await fetch(p, want(), want(index=1))
@@ -177,7 +177,7 @@ async def test_a_poll_waits_for_min_bytes_in_all_partitions_together() -> None:
     assert p.clock.now_ms() == 100
 
 
-async def test_what_came_too_little_comes_at_the_end_of_the_time() -> None:
+async def test_fewer_than_min_bytes_are_returned_at_the_deadline() -> None:
     p = plane(a=1)
     response = p.start(request(want(), min_bytes=1_000_000), 12)
     append(p)
@@ -362,7 +362,7 @@ async def test_rights_count_at_each_fetch_of_a_session(version: int) -> None:
     assert {code for _, code, _ in summarize(await fetch(p, session_epoch=5, **session))} == {refused}
 
 
-async def test_what_joins_a_session_is_looked_at() -> None:
+async def test_a_partition_that_joins_a_session_is_authorized() -> None:
     p = plane(a=1, b=1)
     append(p, "b")
     p.broker.authorizer = RequestAuthorizer(lambda: p.broker.image, [], otherwise=False, creates_topics=False)

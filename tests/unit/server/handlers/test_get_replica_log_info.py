@@ -41,7 +41,7 @@ async def test_leaders_and_followers_tell_alike_and_an_epoch_without_a_record_do
     assert await tell(p, 0) == [PartitionLogInfo(0, 4, 5, 2)]
 
 
-async def test_what_is_not_here_is_said_so() -> None:
+async def test_an_unknown_partition_gets_an_error() -> None:
     p = plane(a=1)
     assert await tell(p, 7) == [PartitionLogInfo(7, -1, -1, -1, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)]
 

@@ -71,7 +71,7 @@ async def test_a_time_gives_the_first_record_as_young(timestamp: int, expected: 
     assert await find(p, 301) == NOWHERE
 
 
-async def test_what_a_client_may_not_see_is_not_found() -> None:
+async def test_records_above_the_high_watermark_are_not_found() -> None:
     p = plane(a=1)
     p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
     append(p, 100, 200, 300)

@@ -240,7 +240,7 @@ async def test_zstd_is_for_clients_that_know_it(version: int, code: int) -> None
 
 
 @pytest.mark.parametrize("data", [None, b"", b"x" * 10, b"\0" * 61])
-async def test_what_is_no_batch(data: bytes | None) -> None:
+async def test_data_that_is_not_a_batch_is_rejected(data: bytes | None) -> None:
     p = plane(a=1)
     assert (await produce(p, data)).error_code in (ErrorCode.CORRUPT_MESSAGE, ErrorCode.INVALID_RECORD)
     assert p.partition("a").leo == 0
@@ -334,7 +334,7 @@ async def test_a_compacted_topic_that_cannot_be_synced_takes_nothing() -> None:
     assert (await produce(p, data)).error_code == ErrorCode.KAFKA_STORAGE_ERROR
 
 
-async def test_what_a_topic_asks_for_may_change_while_a_large_batch_is_looked_at() -> None:
+async def test_the_compression_of_a_topic_may_change_while_a_large_batch_is_checked() -> None:
     p = plane()
     p.create("a", compression_type="lz4")
     data = p.batch(bytes(MAX_RECODED_BYTES))
@@ -373,7 +373,7 @@ async def test_no_batch_overtakes_one_that_was_refused_for_the_moment() -> None:
     assert [(await produce(p, idempotent(7, n))).error_code for n in (40, 41)] == [0, 0]
 
 
-async def test_what_was_refused_is_not_waited_for_for_ever() -> None:
+async def test_a_rejected_sequence_is_not_awaited_forever() -> None:
     p = plane()
     await produce(p, idempotent(7, 40))
     p.create("a")
@@ -395,7 +395,7 @@ async def test_a_record_that_nobody_could_read_is_not_stored(codec: int) -> None
     assert p.partition("a").leo == 0
 
 
-async def test_what_is_compressed_by_nobody_is_not_stored() -> None:
+async def test_a_batch_that_cannot_be_decompressed_is_rejected() -> None:
     p = plane(a=1)
     data = damaged(bytes(p.batch(b"x")), attributes=batch.ZSTD)
     assert (await produce(p, bytearray(data))).error_code == ErrorCode.INVALID_RECORD

@@ -39,7 +39,7 @@ def test_a_file_is_written_read_truncated_and_synced(tmp_path: Path) -> None:
     file.close()
 
 
-def test_what_was_just_written_is_in_the_page_cache(tmp_path: Path) -> None:
+def test_data_that_was_just_written_is_in_the_page_cache(tmp_path: Path) -> None:
     with contextlib.closing(OsDisk().open(str(tmp_path / "file"), create=True)) as file:
         file.pwritev([bytes(2_000_000)], 0)
         assert file.is_cached(2_000_000, 0)

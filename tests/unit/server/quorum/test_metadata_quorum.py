@@ -168,7 +168,7 @@ def test_a_follower_acknowledges_what_it_has_on_disk() -> None:
     with_threads(main)
 
 
-def test_what_was_acknowledged_survives_a_power_cut() -> None:
+def test_acknowledged_records_survive_a_power_cut() -> None:
     async def main(threads: Threads) -> None:
         disk = MemoryDisk()
         quorum, peers = await follower(disk)

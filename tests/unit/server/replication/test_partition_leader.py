@@ -172,7 +172,7 @@ def test_a_new_replica_is_known_once_it_is_registered() -> None:
     assert p.follower_leo(FOUR) == 3
 
 
-def test_what_earlier_leaders_committed_is_known_once_the_hw_reaches_the_start_of_the_epoch() -> None:
+def test_a_new_leader_is_caught_up_once_the_hw_reaches_the_start_of_its_epoch() -> None:
     """KIP-207."""
     p = leader({ONE, TWO}, leo=10, hw=4)
     assert not p.caught_up

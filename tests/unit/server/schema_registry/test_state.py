@@ -82,7 +82,7 @@ def test_the_highest_ids_under_the_key_of_earlier_releases() -> None:
     assert call(state, "POST", "/subjects/b/versions", schema='"long"').response["id"] == 8
 
 
-def test_what_another_registry_has_spelled_otherwise_stays_deleted_after_a_compaction() -> None:
+def test_a_key_that_another_registry_spells_differently_stays_deleted_after_compaction() -> None:
     entries = [version("a", 1, 1, '"int"'), record({"subject": "a", "keytype": "MODE"}, {"mode": "READWRITE"})]
     state = replayed(*entries)
     entries += call(state, "DELETE", "/subjects/a").records

@@ -167,7 +167,7 @@ def test_a_group_that_is_no_consumer_group_is_asked_for_as_a_classic_one() -> No
 
 
 @pytest.mark.parametrize("data", [b"", b"\0\0", b"\0\0\0\0\0\1\0\x09t", b"\0\0\0\0\0\1\0\1\xff\0\0\0\0"])
-def test_what_other_members_were_assigned_is_nothing(data: bytes) -> None:
+def test_an_unreadable_assignment_has_no_partitions(data: bytes) -> None:
     assert groups.read_classic_assignment(data) == ()
 
 

@@ -163,7 +163,7 @@ def test_a_wait_for_what_may_be_no_broker_is_reported(
     assert errors.startswith(f"No response from 127.0.0.1:{mute.address[1]} yet. Is this the address")
 
 
-def test_what_a_request_has_no_room_for_is_refused() -> None:
+def test_a_value_that_is_too_large_for_the_protocol_is_rejected() -> None:
     """Strings of the protocol end at 32,767 bytes, offsets at 2^63."""
     with ScriptedBroker({"DeleteTopics": HANG_UP}) as broker, admin(broker) as kafka:
         with pytest.raises(Refused, match="The values do not fit into a request DeleteTopics") as refused:
@@ -221,7 +221,7 @@ def test_a_last_attempt_without_time_does_not_hide_that_the_broker_hangs_up() ->
     ],
     ids=["http", "another correlation id", "negative size", "empty", "nothing but a number", "half a version"],
 )
-def test_what_does_not_speak_kafka_is_reported(junk: bytes) -> None:
+def test_a_server_with_another_protocol_is_reported(junk: bytes) -> None:
     with (
         ScriptedBroker({"ApiVersions": junk}) as broker,
         admin(broker) as kafka,

@@ -23,7 +23,7 @@ def test_no_file_is_no_context(config: Path) -> None:
     assert (contexts.load(), contexts.cluster_source().bootstrap) == (Contexts(None, {}), contexts.DEFAULT_BOOTSTRAP)
 
 
-def test_what_is_saved_is_read_again(config: Path) -> None:
+def test_saved_contexts_are_loaded_unchanged(config: Path) -> None:
     known = Contexts('a "b".c\n', {'a "b".c\n': {"bootstrap-server": "x:1", "command-config": "/é\\"}, "☺😀\x7f": {}})
     contexts.save(known)
     assert contexts.load() == known
@@ -78,7 +78,7 @@ def test_contexts_that_are_set_at_once_are_all_there(config: Path) -> None:
 WHOLE = 'current = "b"\n\n[contexts.a]\nbootstrap-server = "a:1"\n\n[contexts."b c"]\ncommand-config = "/b"\n'
 
 
-def test_what_can_be_read_of_a_broken_file_is_kept(config: Path) -> None:
+def test_the_readable_contexts_of_a_corrupt_file_are_kept(config: Path) -> None:
     """Two writers at once left such a file."""
     text = f'current = "b c"\n{WHOLE.partition(chr(10))[2]}[contexts.a]\nbootstrap-server = "x:1"\ncommand-conf'
     config.write_text(text)

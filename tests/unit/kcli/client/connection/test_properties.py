@@ -79,7 +79,7 @@ def test_addresses(text: str, expected: list[tuple[str, int]]) -> None:
 
 
 @pytest.mark.parametrize("text", ["a", "a:", ":1", "a:b", "::1:9092", "a:1:2", "a b:1"])
-def test_what_is_no_address_is_reported(text: str) -> None:
+def test_an_invalid_address_is_reported(text: str) -> None:
     with pytest.raises(Setup, match=r"Invalid url in bootstrap\.servers: "):
         properties.parse_addresses(text)
 
@@ -91,7 +91,7 @@ def test_no_address_is_reported(text: str) -> None:
 
 
 @pytest.mark.parametrize("port", [0, 65536])
-def test_what_is_no_port_is_reported(port: int) -> None:
+def test_an_invalid_port_is_reported(port: int) -> None:
     with pytest.raises(Setup, match=rf"Invalid port in bootstrap\.servers: a:{port}"):
         properties.parse_addresses(f"a:{port}")
 

@@ -23,7 +23,7 @@ from tests.support.unhurried import Unhurried
 
 
 @pytest.mark.parametrize("version", [4, 6, 8, 11, 12, 13, 17])
-def test_every_manner_of_fetch_request(version: int) -> None:
+def test_every_version_of_fetch_works(version: int) -> None:
     versions = {"Fetch": (4, version), "Metadata": (4, 13), "ListOffsets": (1, 10)}
     with LogCluster({"t": 1}, versions=versions) as cluster, reader(cluster) as consumer:
         values = filled(cluster)
@@ -318,7 +318,7 @@ def test_a_topic_that_appears_later_is_read_from_its_first_record() -> None:
         (TopicSelection("t", partition=7), "Topic t has no partition 7: its last is 2"),
     ],
 )
-def test_what_is_not_there_is_reported(wanted: TopicSelection, words: str) -> None:
+def test_a_missing_topic_or_partition_is_reported(wanted: TopicSelection, words: str) -> None:
     with LogCluster({"t": 3}) as cluster, reader(cluster) as consumer:
         subscription = subscribed(consumer, wanted)
         while not subscription.known:

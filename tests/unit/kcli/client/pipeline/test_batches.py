@@ -84,7 +84,7 @@ def test_kafka_python_reads_what_is_written(given: list[Row], codec: int) -> Non
 
 
 @given(row_lists, st.sampled_from(CODECS))
-def test_what_is_written_is_read(given: list[Row], codec: int) -> None:
+def test_an_encoded_batch_is_decoded_to_the_same_records(given: list[Row], codec: int) -> None:
     read = block(raw(built(given, codec)))
     read.verify()
     assert read.records() == records(given)
@@ -266,7 +266,7 @@ def test_a_bomb_is_not_unpacked(codec: int) -> None:
 
 
 @pytest.mark.parametrize("codec", [1, 2, 3, 4, 5])
-def test_what_is_not_compressed_is_reported(codec: int) -> None:
+def test_corrupt_compressed_data_is_reported(codec: int) -> None:
     with pytest.raises(Failure, match=r"decompressed|unknown codec"):
         decoding.decompress_records(codec, memoryview(b"\x82SNAPPY\0 this is nothing of the kind at all"))
 

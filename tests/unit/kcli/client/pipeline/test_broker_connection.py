@@ -96,7 +96,7 @@ def test_many_small_answers_come_in_any_pieces(piece: int) -> None:
         assert found == bodies
 
 
-def test_what_somebody_still_looks_at_is_not_written_over() -> None:
+def test_a_response_that_is_still_in_use_is_not_overwritten() -> None:
     """Large answers share memory, one after the other."""
     kept: list[memoryview] = []
     bodies = [bytes([number]) * 100_000 for number in range(6)]
@@ -140,7 +140,7 @@ def test_requests_are_framed_and_numbered() -> None:
         assert link.in_flight == 2
 
 
-def test_what_the_socket_does_not_take_waits() -> None:
+def test_bytes_that_the_socket_does_not_accept_are_sent_later() -> None:
     with linked() as (link, broker):
         body = bytes(range(256)) * 20_000
         link.request_encoded(ApiKey.FETCH, VERSION, [[body[:1000], body[1000:]]], 1000, None)

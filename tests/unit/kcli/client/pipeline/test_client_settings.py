@@ -91,7 +91,7 @@ def test_files_that_serve_several_clients_have_no_strangers() -> None:
         ("metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", "x.Reporter"),
     ],
 )
-def test_what_this_client_cannot_do_is_refused_and_what_it_does_anyway_is_not(name: str, same: str, other: str) -> None:
+def test_a_fixed_config_accepts_only_the_value_that_the_client_implements(name: str, same: str, other: str) -> None:
     for settings in (ProducerSettings, FetchSettings):
         assert settings.of({name: same}) == settings()
         with pytest.raises(Failure, match=f"{name}={other} is not supported: this client does not support "):

@@ -60,7 +60,7 @@ def test_a_reader_reads_on_when_its_login_ends() -> None:
 
 
 @pytest.mark.parametrize("acks", ["all", "0"])
-def test_what_was_closed_while_nobody_polled_is_seen_before_anything_goes_there(acks: str) -> None:
+def test_a_connection_closed_between_polls_is_noticed_before_sending(acks: str) -> None:
     later = [0.0]
     with LogCluster({"t": 1}) as cluster:
         sender = Sender(cluster, {"acks": acks}, partial(Network, clock=lambda: time.monotonic() + later[0]))

@@ -13,7 +13,7 @@ def test_waits_for_several_brokers_count_once() -> None:
     )
 
 
-def test_what_is_left_of_a_wait_at_the_end_is_not_counted() -> None:
+def test_the_rest_of_a_throttle_time_is_not_counted_at_the_end() -> None:
     held_up = ThrottleTime(0)
     notice = held_up.add_wait(1_000, 61_000, "a:1")
     assert notice == "This client is throttled by a quota: the broker at a:1 accepts requests again in 60 s"

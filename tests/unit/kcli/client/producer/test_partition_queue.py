@@ -116,7 +116,7 @@ def test_behind_a_refused_batch_numbers_begin_anew() -> None:
     assert numbers([second, third]) == [(1, 0), (1, 1)]
 
 
-def test_what_is_in_doubt_keeps_its_number_even_behind_a_refused_batch() -> None:
+def test_a_batch_in_doubt_keeps_its_sequence_behind_a_rejected_batch() -> None:
     """A broker that knows nothing of a producer takes any number, so the second may well be in the log."""
     box = outbox(1, 1, 1)
     first, second, third = taken(box)
@@ -239,7 +239,7 @@ def test_without_idempotence_there_are_no_numbers() -> None:
     assert not box.needs_producer_id
 
 
-def test_what_is_held_is_counted() -> None:
+def test_the_bytes_of_undelivered_batches_are_counted() -> None:
     stock = BufferUse()
     box = outbox(3, 2, stock=stock)
     first, second = taken(box)

@@ -180,7 +180,7 @@ def test_without_idempotence_a_lost_answer_doubles() -> None:
 
 
 @pytest.mark.parametrize("version", [3, 8, 9, 12, 13])
-def test_every_manner_of_produce_request(version: int) -> None:
+def test_every_version_of_produce_works(version: int) -> None:
     versions = {"Produce": (3, version), "Metadata": (4, 13), "InitProducerId": (0, 4), "Fetch": (4, 11)}
     with LogCluster({"t": 2}, versions=versions) as cluster:
         sent(cluster)
@@ -314,7 +314,7 @@ def test_an_invalid_topic_is_reported_at_once() -> None:
     assert refused.value.message == "Invalid topics: [bad name]"
 
 
-def test_what_is_never_answered_expires() -> None:
+def test_a_batch_without_a_response_expires() -> None:
     settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
     with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, **settings) as producer:
         producer.producer.send("t", None, b"v")
@@ -324,7 +324,7 @@ def test_what_is_never_answered_expires() -> None:
     assert producer.reasons[0].endswith("ms has passed since batch creation")
 
 
-def test_what_waits_for_a_leader_that_is_gone_expires() -> None:
+def test_batches_for_a_leader_that_is_gone_expire() -> None:
     """Also the batch that is still open for records."""
     settings = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
     with LogCluster({"s": 1, "t": 1}, nodes=2) as cluster:
@@ -355,7 +355,7 @@ def test_nobody_waits_for_a_batch_that_expires_just_before_the_wait() -> None:
 
 
 @pytest.mark.parametrize("linger_ms", range(25, 125, 10))
-def test_what_falls_due_just_before_a_wait_is_not_slept_through(linger_ms: int) -> None:
+def test_a_batch_that_becomes_due_just_before_a_wait_is_sent(linger_ms: int) -> None:
     """The clock moves by 10 ms at every reading, sometimes between sending and waiting."""
     jumps = count()
     with LogCluster({"t": 1}) as cluster:

@@ -32,7 +32,7 @@ def test_the_next_begins_when_the_last_has_failed() -> None:
     assert not thing.closed.is_set()
 
 
-def test_what_comes_too_late_is_closed() -> None:
+def test_a_result_that_arrives_after_the_first_is_closed() -> None:
     late, gate = Thing(), threading.Event()
 
     def slow() -> Thing:
@@ -60,7 +60,7 @@ def test_questions_wait_for_each_other_side_by_side() -> None:
     assert parallel.run_all({n: (lambda n=n: n * n) for n in range(100)}) == {n: n * n for n in range(100)}
 
 
-def test_what_a_question_raises_comes_when_the_others_are_answered() -> None:
+def test_an_exception_is_raised_after_the_other_calls_have_ended() -> None:
     answered = []
     with pytest.raises(ZeroDivisionError):
         parallel.run_all({0: lambda: 1 // 0, 1: lambda: answered.append(1)})

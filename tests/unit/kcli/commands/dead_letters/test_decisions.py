@@ -76,7 +76,7 @@ def test_of_two_frameworks_the_later_one_counts() -> None:
 
 
 @pytest.mark.parametrize("value", [None, b"", b"-1", b"two", b"\xff\xff\xff\xff", b"9" * 5000])
-def test_what_is_no_number_is_unknown(value: bytes | None) -> None:
+def test_a_header_that_is_not_a_number_gives_an_unknown_offset(value: bytes | None) -> None:
     for headers, name in ((CONNECT, "__connect.errors.offset"), (spring(b"a", 0, 0), "kafka_dlt-original-offset")):
         assert HeaderReader().cause(tuple((dict(headers) | {name: value}).items())).offset is None
 

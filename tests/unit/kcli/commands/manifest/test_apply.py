@@ -131,7 +131,7 @@ def test_a_run_stops_where_somebody_else_has_changed_the_same_thing(place, lines
     assert place.manifest(*APPLY)[2] == 0
 
 
-def test_what_somebody_else_has_done_meanwhile_is_not_undone(place):
+def test_a_concurrent_change_of_another_config_is_not_reverted(place):
     after_the_plan(place, "set orders segment.ms=2000 flush.ms=7")
     assert "topic-settings" not in [change["step"] for change in place.data(*APPLY)["made"]]
     assert place.manifest(*UNDO)[2] == 0

@@ -172,7 +172,7 @@ def linked_directory(place):
     return place.home / "shop"
 
 
-def test_what_a_linked_directory_declares_is_not_pruned(place, linked_directory):
+def test_topics_declared_in_a_linked_directory_are_not_pruned(place, linked_directory):
     assert place.manifest("apply", "kafka", "--prune", "--yes")[2] == 0
     assert "orders.old" in place.world.topics
 

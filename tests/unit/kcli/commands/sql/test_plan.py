@@ -146,6 +146,6 @@ def test_reading_may_stop_early_only_where_any_records_will_do(needs, statement,
         ("FROM Mixed a, mixed b", "SQL cannot tell apart topics whose names differ only in case."),
     ],
 )
-def test_what_cannot_work_is_refused_before_anything_is_read(needs, statement, message):
+def test_an_invalid_statement_is_rejected_before_anything_is_consumed(needs, statement, message):
     with pytest.raises(Failure, match=message):
         needs(statement)

@@ -108,7 +108,7 @@ def test_a_whole_number_from_a_spreadsheet_is_accepted(text: str, offset: int) -
         ("Offsets of billing,,\nt,0,1", "If this line is a title, delete it."),
     ],
 )
-def test_what_a_spreadsheet_has_made_uncertain_is_refused_with_its_cause(text: str, advice: str) -> None:
+def test_a_value_altered_by_a_spreadsheet_is_rejected_with_the_cause(text: str, advice: str) -> None:
     with pytest.raises(Failure) as raised:
         offset_files.parse_csv(text, "f", ["g"])
     assert raised.value.advice.startswith(advice)

@@ -34,7 +34,7 @@ def test_a_record_is_printed_as_kafka_prints_it(schema: str, row: list[str]) -> 
         assert json.dumps(decoded, separators=(",", ":"), ensure_ascii=False) == json_text
 
 
-def test_what_is_no_such_record() -> None:
+def test_an_unknown_or_corrupt_record_is_not_decoded() -> None:
     key = b"\0\2\0\1g"
     assert coordinator_records.read_coordinator_record("GROUPS", b"\0\x63", None) is None
     assert coordinator_records.read_coordinator_record("GROUPS", key, None) == CoordinatorRecord(

@@ -99,7 +99,7 @@ async def refused(waiting: Coroutine[Any, Any, Any]) -> ErrorCode:
     return caught.value.code
 
 
-async def test_what_is_decided_is_in_the_log_and_in_the_core() -> None:
+async def test_a_decision_is_appended_to_the_log_and_replayed() -> None:
     shard = await Life().lead()
     assert await shard.decide(lambda core, _: core.add(5)) == 5
     assert await shard.decide(lambda core, _: core.add(7)) == 12
@@ -120,7 +120,7 @@ async def test_an_answer_waits_until_it_is_committed_and_so_does_one_that_only_r
     assert (await adding, await reading, await refusing) == (5, 5, ErrorCode.UNKNOWN_MEMBER_ID)
 
 
-async def test_what_one_read_brings_is_written_at_once_and_answered_when_it_is_committed() -> None:
+async def test_decisions_of_one_read_are_written_together_and_answered_when_committed() -> None:
     life = Life(followers=True)
     shard = await life.lead()
     life.follower_has(0)
@@ -140,7 +140,7 @@ async def test_what_one_read_brings_is_written_at_once_and_answered_when_it_is_c
     assert staged[0].settle() == 5, "nothing is left to wait for"
 
 
-async def test_what_was_staged_and_could_not_be_written_is_refused() -> None:
+async def test_a_staged_decision_that_cannot_be_written_is_rejected() -> None:
     life = Life()
     shard = await life.lead()
     staged = shard.stage(lambda core, _: core.add(5))

@@ -48,7 +48,7 @@ async def test_a_slow_expression_gives_way_to_others_after_each_short_piece() ->
     assert quick.work == [("x", 10), ("x", 200), ("x", 4_000), ("x", 5_790)]
 
 
-async def test_what_nobody_wants_any_more_is_not_matched_to_the_end() -> None:
+async def test_matching_stops_when_the_pattern_is_no_longer_needed() -> None:
     process, topics = Process(), dict.fromkeys(f"a{number}" for number in range(50))
     matched = regexes(process, topics)
     await matched.matching_topics("a", lambda: not process.work)

@@ -58,7 +58,7 @@ class Resting:
         return self.sessions.plan(request, by_id=True, is_follower=True, now_ms=now_ms, draw=lambda stop: 6)
 
 
-async def test_what_rests_is_not_looked_at_and_its_session_is_worth_waiting_for() -> None:
+async def test_an_idle_partition_is_left_out_of_the_fetch_and_the_session_waits() -> None:
     plan = Resting().fetch(10)
     assert (plan.partitions, plan.is_empty) == ((), False)
 
@@ -93,7 +93,7 @@ async def test_it_is_looked_at_again_after(happens: Callable[[Resting], object])
     assert f.partition.idle_readers == {}
 
 
-async def test_what_a_follower_forgets_rests_no_more() -> None:
+async def test_a_partition_that_a_follower_forgets_is_no_longer_idle() -> None:
     f = Resting()
     f.fetch(10, forgets=True)
     assert (f.awake(), f.partition.idle_readers) == ((), {})

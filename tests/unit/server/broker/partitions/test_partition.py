@@ -25,7 +25,7 @@ async def test_who_has_no_role_yet_does_not_lead() -> None:
     assert code(world.stage) == ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-async def test_what_is_staged_is_in_the_log_and_committed_when_it_is_written() -> None:
+async def test_staged_batches_are_readable_and_committed_once_they_are_written() -> None:
     world = World()
     p = world.become()
     assert [world.stage(2), world.stage(3)] == [0, 2]

@@ -34,7 +34,7 @@ async def test_a_poll_ends_at_its_deadline() -> None:
     assert source.polls == {}
 
 
-async def test_what_comes_before_the_wait_counts() -> None:
+async def test_data_that_arrives_before_the_wait_counts() -> None:
     poll = DelayedFetch([Source()], 1, 500, follows=False)
     poll.data_added(1)
     await asyncio.sleep(1)

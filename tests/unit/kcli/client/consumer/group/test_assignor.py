@@ -63,7 +63,7 @@ def test_everybody_keeps_what_he_had(members: list[str], counts: dict[str, int],
     assert shown("sticky", members, counts) == expected
 
 
-def test_what_somebody_still_has_is_given_to_nobody() -> None:
+def test_a_partition_is_not_reassigned_while_a_member_owns_it() -> None:
     members = ["a: t = 1 t0 t1 t2 t3", "b: t"]
     assert shown("cooperative-sticky", members, {"t": 4}) == "a=t0,t1 b="
     assert shown("cooperative-sticky", ["a: t = 2 t0 t1", "b: t = 2"], {"t": 4}) == "a=t0,t1 b=t2,t3"

@@ -109,7 +109,7 @@ def test_it_beats_in_its_interval_and_commits_in_another() -> None:
     assert [row for row in seen if row[1] != Heartbeat(ME)] == [(5000, CommitOffsets(ME, {T0: 12}))]
 
 
-def test_what_is_committed_is_not_committed_again() -> None:
+def test_a_committed_offset_is_not_committed_again() -> None:
     member = stable()
     member.mark_read({T0: 10})
     assert member.uncommitted == {}
@@ -192,7 +192,7 @@ def test_a_coordinator_that_is_not_ready_is_asked_again(error: int) -> None:
 
 
 @pytest.mark.parametrize("error", [23, 24, 26, 30, 81, 82])
-def test_what_no_repetition_mends_is_a_failure(error: int) -> None:
+def test_an_error_that_is_not_retriable_is_a_failure(error: int) -> None:
     (effect,) = joining().on_joined(0, JoinResult(error, MemberEpoch(), False, ()))
     assert isinstance(effect, Fail)
     assert isinstance(effect.failure, Failure)

@@ -57,7 +57,7 @@ def test_it_reports_in_the_interval_that_it_was_given() -> None:
     assert member.on_time(BEAT_MS) == [report(1, T0, T1)]
 
 
-def test_what_is_lost_is_committed_given_up_and_reported_while_the_rest_is_read_on() -> None:
+def test_a_revoked_partition_is_committed_and_released_while_the_others_are_consumed() -> None:
     member = joined()
     member.mark_read({T0: 12, T1: 13})
     member.on_time(BEAT_MS)
@@ -70,7 +70,7 @@ def test_what_is_lost_is_committed_given_up_and_reported_while_the_rest_is_read_
     assert (member.assigned, member.uncommitted, member.epoch) == (frozenset({T1}), {}, at(2))
 
 
-def test_what_is_new_is_read_beside_the_rest() -> None:
+def test_a_new_partition_is_added_without_stopping_the_others() -> None:
     member = joined(SETTINGS, T0)
     member.on_time(BEAT_MS)
     assert member.on_consumer_heartbeat(BEAT_MS, 0, None, 2, BEAT_MS, frozenset({T0, T1})) == [FetchOffsets((T1,))]

@@ -57,7 +57,7 @@ def test_it_joins_with_what_it_has_and_gives_up_only_what_it_loses() -> None:
     assert (member.phase, member.assigned) == (Phase.STABLE, frozenset({T0}))
 
 
-def test_what_is_new_is_read_beside_the_rest() -> None:
+def test_a_new_partition_is_added_without_stopping_the_others() -> None:
     member = stable()
     assert member.on_heartbeat(0, 27) == [JoinGroup("me", ("t",), frozenset({T0, T1}), 1)]
     joined(member, 2)

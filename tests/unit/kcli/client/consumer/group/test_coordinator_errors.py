@@ -48,5 +48,5 @@ def topology(*leaders: int) -> Topology:
         ((-1, 1), "The coordinator is not available."),
     ],
 )
-def test_what_is_missing_of_the_offsets_topic_is_the_reason(leaders: tuple[int, ...], reason: str) -> None:
+def test_offline_partitions_of_the_offsets_topic_explain_the_error(leaders: tuple[int, ...], reason: str) -> None:
     assert explain("g", 15, topology(*leaders)) == reason

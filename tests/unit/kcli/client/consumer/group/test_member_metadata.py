@@ -25,7 +25,7 @@ TOLD = MemberSubscription(("b", "a"), frozenset(KEYS), 5)
         ("cooperative-sticky", TOLD),
     ],
 )
-def test_what_members_tell_each_other_comes_back(assignor: str, expected: MemberSubscription) -> None:
+def test_subscriptions_and_assignments_survive_a_round_trip(assignor: str, expected: MemberSubscription) -> None:
     assert read_subscription(encode_subscription(TOLD, assignor), assignor) == expected
     assert read_assignment(encode_assignment(list(KEYS))) == sorted(KEYS)
     assert read_assignment(b"") == []
@@ -43,7 +43,7 @@ def test_a_member_reports_where_it_is(assignor: str, rack: str | None) -> None:
     assert read_subscription(subscription, assignor) == read_subscription(encode_subscription(TOLD, assignor), assignor)
 
 
-def test_what_newer_members_add_is_skipped() -> None:
+def test_fields_of_newer_versions_are_skipped() -> None:
     newest = encode_subscription(MemberSubscription(("a",)), rack="here")
     assert read_subscription(b"\0\4" + newest[2:] + b"more") == MemberSubscription(("a",))
     assert read_assignment(b"\0\3" + encode_assignment([("a", 2)])[2:] + b"more") == [("a", 2)]

@@ -16,7 +16,7 @@ def chunk_of(partition: int, first: int, count: int) -> FetchedChunk:
     return chunk
 
 
-def test_what_was_handed_over_is_not_read_before_its_owner_says_so() -> None:
+def test_a_position_advances_only_when_its_records_are_marked_as_read() -> None:
     reading = ReadPositions()
     reading.add([chunk_of(0, 10, 5), chunk_of(0, 15, 5)])
     assert reading.position(T0, fetched=20) == 10

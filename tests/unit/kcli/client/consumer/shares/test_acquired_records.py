@@ -3,7 +3,7 @@
 from kcli.client.consumer.shares.acquired_records import ACCEPT, GAP, REJECT, RENEW, Acknowledgement, AcquiredRecords
 
 
-def test_what_was_said_is_sent_once_in_as_few_words_as_may_be() -> None:
+def test_acknowledgements_are_sent_once_in_as_few_batches_as_possible() -> None:
     holding = AcquiredRecords()
     holding.acquire(10, 19)
     for offset in (10, 11, 12):

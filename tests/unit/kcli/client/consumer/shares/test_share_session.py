@@ -21,7 +21,7 @@ def opened(*wanted: tuple[UUID, int]) -> ShareSession:
     return session
 
 
-def test_what_is_said_goes_with_the_next_fetch_or_alone() -> None:
+def test_acknowledgements_are_sent_with_the_next_fetch_or_alone() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 5)
     session.records_of(PLACE).acknowledge(0, 1, ACCEPT)

@@ -167,7 +167,7 @@ def test_an_abort_does_not_overtake_what_is_under_way() -> None:
     assert transaction.on_partitions_added(5, {T0: 0}) == [EndTransaction(ME, committed=False)]
 
 
-def test_what_was_not_announced_after_all_needs_no_end() -> None:
+def test_a_transaction_without_added_partitions_needs_no_end_txn() -> None:
     transaction = open_(implicit=False)
     transaction.may_write(T0)
     transaction.on_time(0)
@@ -176,7 +176,7 @@ def test_what_was_not_announced_after_all_needs_no_end() -> None:
     assert transaction.phase is Phase.READY
 
 
-def test_what_may_have_been_announced_is_ended() -> None:
+def test_a_transaction_whose_partitions_may_have_been_added_is_ended() -> None:
     transaction = open_(implicit=False)
     transaction.may_write(T0)
     transaction.on_time(0)
