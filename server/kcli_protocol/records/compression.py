@@ -1,7 +1,7 @@
 """Compresses and decompresses the records of a batch. The decompressed size is limited, to protect the memory.
 
 The formats are those that Java's clients can read. Snappy: blocks in xerial's frame (librdkafka writes a single block,
-which can be read as well). LZ4: frames of independent 64 KB blocks without checksums, as Java refuses linked blocks.
+which can be read as well). LZ4: frames of independent 64 KB blocks, as Java refuses linked blocks.
 Gzip and zstd: plain streams. The libraries are imported at first use, as brokers do not decompress most batches.
 Source: KIP-110 (zstd), KIP-390 (levels), the LZ4 frame format 1.6, snappy-java's SnappyOutputStream.
 """
@@ -21,6 +21,7 @@ LZ4_HEADER = bytes.fromhex("04224d18604082")  # magic; version 1, independent bl
 _LZ4_BLOCK = 64 << 10
 _LZ4_STORED = 1 << 31
 _LZ4_END = bytes(4)
+_LZ4_MIN_HC_LEVEL = 3  # below it, the library may use the fast compressor
 _GZIP_LEVEL, _LZ4_LEVEL, _ZSTD_LEVEL = 6, 9, 3  # Kafka's defaults; its gzip level -1 means zlib's 6
 _int = struct.Struct(">i")
 _word = struct.Struct("<I")
@@ -135,10 +136,16 @@ def _unsnappy_block(library: Any, block: bytes, limit: int) -> bytes:
 
 
 def _lz4(library: Any, data: Buffer, level: int) -> bytes:
+    """As in Kafka, the default level selects LZ4's fast compressor; the other levels are those of LZ4 HC."""
+    if level != _LZ4_LEVEL:
+        # In some releases of cramjam, `compress_block` ignores the level.
+        compressor = library.Compressor(max(level, _LZ4_MIN_HC_LEVEL), content_checksum=False, block_linked=False)
+        compressor.compress(bytes(data))
+        return bytes(compressor.finish())
     view, out = memoryview(data), bytearray(LZ4_HEADER)
     for at in range(0, len(view), _LZ4_BLOCK):
         plain = view[at : at + _LZ4_BLOCK]
-        block = bytes(library.compress_block(plain, mode="high_compression", compression=level, store_size=False))
+        block = bytes(library.compress_block(plain, store_size=False))
         if len(block) < len(plain):
             out += _word.pack(len(block)) + block
         else:

@@ -81,3 +81,14 @@ def test_unknown_codecs_are_refused() -> None:
 
 def test_gzip_can_be_read_by_python() -> None:
     assert gzip.decompress(compression.compress(GZIP, TEXT)) == TEXT
+
+
+@pytest.mark.parametrize("level", [1, 8, 10, 17])
+def test_only_the_default_lz4_level_uses_the_fast_compressor(level: int) -> None:
+    """As in Kafka's Lz4BlockOutputStream, where level 9 compresses less than level 1."""
+    data = b",".join(b'{"customer":%d}' % (number * 7919 % 10_007) for number in range(10_000))
+    fast, high = compression.compress(LZ4, data, 9), compression.compress(LZ4, data, level)
+    assert fast == compression.compress(LZ4, data)
+    assert len(high) < len(fast)
+    assert compression.decompress(LZ4, high) == data
+    assert high[4] & 0x20, "Java's clients read only independent blocks"
