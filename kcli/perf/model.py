@@ -5,6 +5,7 @@ length needs the same small amount of memory, and the results of several process
 computed as in Kafka's tool: the element at index `int(share * count)` of the sorted latencies, in whole milliseconds.
 """
 
+from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Self
 
@@ -22,10 +23,10 @@ class SentRecords(NamedTuple):
     first: int  # index of the first record in the run
     sizes: int | Sequence[int]  # of the values: one size for all, or a list
 
-    def bytes(self, skipped: int, count: int) -> int:
-        if isinstance(self.sizes, int):
-            return self.sizes * count
-        return sum(self.sizes[skipped : skipped + count])
+    def bytes(self, indexes: Sequence[int]) -> int:
+        """The total size of the values with these indexes."""
+        sizes = self.sizes
+        return sizes * len(indexes) if isinstance(sizes, int) else sum([sizes[index] for index in indexes])
 
 
 class Latencies:
@@ -48,11 +49,17 @@ class Latencies:
             us = us >> extra_bits << extra_bits
         self.counts[us] = self.counts.get(us, 0) + count
 
-    def add_paced(self, first_ms: float, gap_ms: float, count: int) -> None:
-        """Add records that were acknowledged together, and were due `gap_ms` apart. The first one took `first_ms`."""
+    def add_paced(self, first_ms: float, gap_ms: float, indexes: Sequence[int]) -> None:
+        """Add records that were acknowledged together, by their ascending indexes among records due `gap_ms` apart.
+
+        `first_ms` is the latency that the record with the index 0 would have.
+        """
         together = max(1, int(SAME_DUE_MS / gap_ms))
-        for skipped in range(0, count, together):
-            self.add(first_ms - skipped * gap_ms, min(together, count - skipped))
+        start = 0
+        while start < len(indexes):
+            stop = bisect_left(indexes, indexes[start] + together, start + 1, min(start + together, len(indexes)))
+            self.add(first_ms - indexes[start] * gap_ms, stop - start)
+            start = stop
 
     def join(self, other: "Latencies") -> None:
         for us, count in other.counts.items():

@@ -15,6 +15,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from kcli.client.pipeline.encoding import Headers, RecordChunk
 from kcli.errors import Failure, Setup
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.plan import split_payloads
@@ -42,6 +43,12 @@ class Payloads(NamedTuple):
     largest: int
     keys: Values | None = None
     mean: float | None = None
+
+    def chunk(self, first: int, count: int, headers: Headers = ()) -> RecordChunk:
+        """The records from the index `first` on, which all have these headers."""
+        values = self.values(first, count)
+        keys = self.keys(first, count) if self.keys else ()
+        return RecordChunk(values, keys, [headers] * count if headers else ())
 
 
 def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = False) -> Payloads:

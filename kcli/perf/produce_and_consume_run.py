@@ -14,7 +14,7 @@ from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
 from kcli.client.pipeline.decoding import FetchedBatch
-from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch
+from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, RecordChunk
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
@@ -127,7 +127,8 @@ class ProduceAndConsumeRun:
             if due_count > 0:
                 size = min(due_count, chunk)
                 value = STAMP.pack(time.monotonic_ns()) + self._filler
-                producer.send_values(self._topic, [value] * size, mark=SentRecords(now_ms(), self._sent, self._size))
+                mark = SentRecords(now_ms(), self._sent, self._size)
+                producer.send_chunk(self._topic, RecordChunk([value] * size), mark=mark)
                 self._sent += size
             if elapsed_ms >= duration_ms:
                 count = self._sent
@@ -160,9 +161,9 @@ class ProduceAndConsumeRun:
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         now_ms = self._last_accepted_ms = self._network.now_ms()
-        for chunk, skipped, count in batch.marks:
+        for chunk, indexes in batch.marks:
             assert isinstance(chunk, SentRecords), "every record is sent with one"
-            self._stats.add(now_ms - chunk.sent_ms, count, chunk.bytes(skipped, count))
+            self._stats.add(now_ms - chunk.sent_ms, len(indexes), chunk.bytes(indexes))
         window = self._stats.turned(now_ms)
         if window:
             self._on_window(window)

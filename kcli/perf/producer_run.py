@@ -106,7 +106,7 @@ class ProducerRun:
         self._meter: Meter | None = None
         self._brokers_failure: Failure | None = None  # set when the brokers have stopped accepting records
         self._acknowledged: list[MarkedRecords] = []  # acknowledged records that have not been counted yet
-        self._acknowledged_ms = 0.0
+        self._acknowledged_ms = self._moment_end_ms = 0.0
 
     def run(self) -> ProducerResult:
         """Run it. Raises Failure if it cannot start; later errors are in the result."""
@@ -196,13 +196,11 @@ class ProducerRun:
                     continue
                 count = max(1, min(count, due_count))
                 next_ms = pace.next_ms(elapsed, sent + count)
-            values = load.payloads.values(sent, count)
-            mark = SentRecords(
-                now_ms, sent, load.payloads.size if load.payloads.size is not None else list(map(len, values))
-            )
+            chunk = load.payloads.chunk(sent, count, load.headers)
+            sizes = [len(value or b"") for value in chunk.values] if load.payloads.size is None else load.payloads.size
             transactions.before_send(now_ms)
-            keys = load.payloads.keys(sent, count) if load.payloads.keys else None
-            send_chunk(producer, load.topics[topic_index % len(load.topics)], keys, values, load.headers, mark)
+            topic = load.topics[topic_index % len(load.topics)]
+            producer.send_chunk(topic, chunk, mark=SentRecords(now_ms, sent, sizes))
             self._sent += count
             if not pace.limited:
                 producer.reduce_backlog()
@@ -221,26 +219,27 @@ class ProducerRun:
         self._batch_bytes += batch.size
         if self._meter:
             self._meter.delivered(topic, batch.count, batch.size, HEADER_SIZE + batch.plain_size)
-        if now_ms >= self._acknowledged_ms + SAME_MOMENT_MS:
+        if now_ms >= self._moment_end_ms:
             self._count_acknowledged()
             self._acknowledged_ms = now_ms
+            self._moment_end_ms = self._now() + SAME_MOMENT_MS  # this batch had arrived before the counting
         self._acknowledged += batch.marks
 
     def _count_acknowledged(self) -> None:
         """Count the records that were acknowledged last, all at the same time."""
         time_ms, stats, warmup = self._acknowledged_ms, self._stats, self._load.warmup
-        for chunk, skipped, count in merge_marks(self._acknowledged):
+        for chunk, indexes in merge_marks(self._acknowledged):
             assert isinstance(chunk, SentRecords), "every record is sent with one"
-            latency, size = time_ms - chunk.sent_ms, chunk.bytes(skipped, count)
-            stats.add(latency, count, size)
+            latency, size = time_ms - chunk.sent_ms, chunk.bytes(indexes)
+            stats.add(latency, len(indexes), size)
             steady = self._steady if chunk.first >= warmup else None
             if steady:
-                steady.add(latency, count, size)
+                steady.add(latency, len(indexes), size)
             if self._due is not None:
-                from_due_ms = time_ms - stats.start_ms - self._pace.moment_ms(chunk.first + skipped)
-                self._due.add_paced(from_due_ms, self._pace.moment_ms(1), count)
+                from_due_ms = time_ms - stats.start_ms - self._pace.moment_ms(chunk.first)
+                self._due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
                 if steady:
-                    self._steady_due.add_paced(from_due_ms, self._pace.moment_ms(1), count)
+                    self._steady_due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
         if self._acknowledged:
             self._acknowledged.clear()
             self._report_window(time_ms)
@@ -283,17 +282,6 @@ def brokers_failure(failed: FailedRecords, untaken_ms: float, limit_ms: int) -> 
         f"No broker has accepted a record for {limit_ms} ms (delivery.timeout.ms): the run ends here",
         "Are the brokers running? Try 'kcli cluster status'.",
     )
-
-
-def send_chunk(
-    producer: Producer, topic: str, keys: list[bytes] | None, values: list[bytes], headers: Headers, mark: object
-) -> None:
-    """Send records that share a mark, all at once if they consist only of values."""
-    if keys is None and not headers:
-        producer.send_values(topic, values, mark=mark)
-        return
-    for index, value in enumerate(values):
-        producer.send(topic, keys[index] if keys else None, value, headers, mark=mark, index=index)
 
 
 def wait_for_topics(network: Network, topics: Sequence[str], *, create: bool = False) -> None:

@@ -1,13 +1,14 @@
 """JSON text to values and back, without losing digits of long numbers."""
 
 import json
-import re
 
 import orjson
 
 from kcli.text.json_value import JsonValue
 
-_LONG_NUMBER = re.compile(rb"[0-9][0-9.]{15}")  # which a double may not hold
+# A double may not hold a number of 16 characters. Searching for them in this way is much faster than with `re`.
+_DIGITS_TO_ZEROS = bytes.maketrans(b"123456789.", b"0000000000")
+_LONG_NUMBER = b"0" * 16
 
 
 class LongFraction(float):
@@ -24,7 +25,7 @@ class LongFraction(float):
 def loads(text: bytes) -> JsonValue:
     """Parse JSON without rounding long numbers. Raises ValueError."""
     value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
-    if _LONG_NUMBER.search(text):
+    if _LONG_NUMBER in text.translate(_DIGITS_TO_ZEROS):
         try:
             value = json.loads(text, parse_float=_fraction)
         except RecursionError as error:

@@ -8,6 +8,7 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transactional_producer import TransactionalProducer
@@ -66,10 +67,10 @@ def test_committed_transactions_are_consumed_and_aborted_ones_are_not(broker: No
     with producer(broker, "a", batch_size="500") as first:
         for part in (VALUES[:10], VALUES[10:300], VALUES[300:]):
             first.begin()
-            first.send_values(topic, part)
+            first.send_chunk(topic, RecordChunk(part))
             first.commit()
             first.begin()
-            first.send_values(topic, [b"nothing"] * 100)
+            first.send_chunk(topic, RecordChunk([b"nothing"] * 100))
             first.abort()
     assert committed(broker, topic) == VALUES
 
@@ -78,17 +79,17 @@ def test_a_zombie_is_shut_out(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     with producer(broker, "z") as zombie, producer(broker, "z2") as other:
         zombie.begin()
-        zombie.send_values(topic, [b"of the zombie"])
+        zombie.send_chunk(topic, RecordChunk([b"of the zombie"]))
         zombie.flush()
         with producer(broker, "z") as heir:
             heir.begin()
-            heir.send_values(topic, [b"of the heir"])
+            heir.send_chunk(topic, RecordChunk([b"of the heir"]))
             with pytest.raises(Refused) as fenced:
                 zombie.commit()
             assert fenced.value.code == FENCED
             heir.commit()
         other.begin()
-        other.send_values(topic, [b"of another"])
+        other.send_chunk(topic, RecordChunk([b"of another"]))
         other.commit()
     assert committed(broker, topic) == [b"of the heir", b"of another"]
 

@@ -1,23 +1,30 @@
 """Encodes record batches (magic 2): records when they are added, the header when the batch is sent.
 
+Records arrive in chunks. Their keys, values and headers are encoded first (`RecordChunk.contents`), and the fields that
+depend on a record's batch when it is added to one.
+
 Most records of a command line have no key and no headers. `OpenBatch.add_values` encodes thousands of them from tables:
 in one list, every fourth element is a value, and the three before it are bytes that many records share. A thousand
-values of 100 bytes take 0.02 ms this way, and 0.9 ms with `body.record`.
+values of 100 bytes take 0.02 ms this way, and 0.6 ms one by one.
 Source: KIP-98.
 """
 
 import struct
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from typing import NamedTuple
+from itertools import chain, repeat
+from typing import Final, NamedTuple
 
 from kcli_protocol.records.batch import HEADER_SIZE, LENGTH_END, MAGIC, Record, crc32c
-from kcli_protocol.records.body import NUMBERS, record, zigzag
+from kcli_protocol.records.body import NO_HEADERS, NUMBERS, header_list, record_content, zigzag
 from kcli_protocol.records.compression import compress
 
 Headers = Sequence[tuple[str, bytes | None]]
+# The mark with which a chunk was sent, and the ascending indexes of some of its records.
+MarkedRecords = tuple[object, Sequence[int]]
 NO_PRODUCER = (-1, -1, -1)
-RECORD_OVERHEAD = 21  # length, attributes, timestamp delta and offset delta at their largest
+RECORD_OVERHEAD: Final = 21  # length, attributes, timestamp delta and offset delta at their largest
+SINGLE_RECORD_OVERHEAD: Final = HEADER_SIZE + RECORD_OVERHEAD  # of a batch with one record
 SPARE = 8  # by how much `value_overhead` may exceed the size of a record
 LISTED_BATCH_BYTES = 1 << 18  # before compression; well below the default of max.message.bytes
 _MAX_TABLE = 1 << 16
@@ -26,12 +33,30 @@ _FRONT = struct.Struct(">qiibI").pack  # base offset, length, leader epoch, magi
 _COVERED = struct.Struct(">hiqqqhii").pack  # from the attributes on, which the CRC covers
 
 
-class MarkedRecords(NamedTuple):
-    """The `count` records of a batch that were added with one mark, after the first `skipped` records of that mark."""
+class RecordChunk(NamedTuple):
+    """Records that are passed to a producer together, as columns of equal length. A column that is not used is empty.
 
-    mark: object
-    skipped: int
-    count: int  # type: ignore[assignment]  # a field, where tuples have a method
+    The producer chooses a timestamp or a partition that is None.
+    """
+
+    values: Sequence[bytes | None]
+    keys: Sequence[bytes | None] = ()
+    headers: Sequence[Headers] = ()
+    timestamps_ms: Sequence[int | None] = ()
+    partitions: Sequence[int | None] = ()
+
+    def contents(self) -> list[bytes]:
+        """The key, the value and the headers of each record, encoded."""
+        contents: list[bytes] = []
+        previous_headers: Headers = ()
+        encoded_headers = NO_HEADERS
+        columns = self.keys or repeat(None), self.values, self.headers or repeat(())
+        for key, value, headers in zip(*columns, strict=False):
+            if headers is not previous_headers:
+                previous_headers = headers
+                encoded_headers = header_list(headers)
+            contents.append(record_content(key, value, encoded_headers))
+        return contents
 
 
 class Batch(NamedTuple):
@@ -61,32 +86,56 @@ class Batch(NamedTuple):
 class OpenBatch:
     """A batch that still accepts records. `size` is its size without compression."""
 
-    __slots__ = ("_pieces", "base_ms", "count", "marks", "max_ms", "size")
+    __slots__ = ("_indexes", "_mark", "_pieces", "base_ms", "count", "marks", "max_ms", "size")
 
     def __init__(self, timestamp_ms: int) -> None:
         self._pieces: list[bytes] = []
         self.marks: list[MarkedRecords] = []
-        self.size, self.count = HEADER_SIZE, 0
+        # The last element of `marks`, if `add_content` may extend it.
+        self._mark: object = None
+        self._indexes: list[int] = []
+        self.size = HEADER_SIZE
+        self.count = 0
         self.base_ms = self.max_ms = timestamp_ms
 
     def add(self, key: bytes | None, value: bytes | None, headers: Headers, timestamp_ms: int) -> None:
-        encoded = record(self.count, timestamp_ms - self.base_ms, key, value, headers)
-        self._take(encoded, 1, timestamp_ms)
+        self.add_content(record_content(key, value, header_list(headers)), timestamp_ms)
 
-    def add_values(self, values: Sequence[bytes], sizes: Sequence[int], timestamp_ms: int) -> None:
+    def add_content(self, content: bytes, timestamp_ms: int, mark: object = None, index: int = 0) -> None:
+        """Add a record whose key, value and headers are encoded. It has this `index` in the chunk with this `mark`."""
+        timestamp_delta = NUMBERS[timestamp_ms - self.base_ms]
+        offset_delta = NUMBERS[self.count]
+        length = 1 + len(timestamp_delta) + len(offset_delta) + len(content)
+        encoded_length = NUMBERS[length]
+        self._pieces += (encoded_length, b"\0", timestamp_delta, offset_delta, content)
+        self.size += len(encoded_length) + length
+        self.count += 1
+        if timestamp_ms > self.max_ms:
+            self.max_ms = timestamp_ms
+        if mark is None:
+            return
+        if mark is not self._mark:
+            self._mark = mark
+            self._indexes = []
+            self.marks.append((mark, self._indexes))
+        self._indexes.append(index)
+
+    def add_values(
+        self, values: Sequence[bytes], sizes: Sequence[int], timestamp_ms: int, marks: Sequence[MarkedRecords] = ()
+    ) -> None:
         """Add records that consist only of values; `sizes` has their lengths."""
-        self._take(_values(values, sizes, self.count, timestamp_ms - self.base_ms), len(values), timestamp_ms)
-
-    def close(self, codec: int, level: int | None = None) -> Batch:
-        records = self._pieces[0] if len(self._pieces) == 1 else b"".join(self._pieces)
-        body = compress(codec, records, level)
-        return Batch(body, codec, self.count, self.base_ms, self.max_ms, tuple(self.marks), len(records))
-
-    def _take(self, encoded: bytes, count: int, timestamp_ms: int) -> None:
+        encoded = _values(values, sizes, self.count, timestamp_ms - self.base_ms)
         self._pieces.append(encoded)
         self.size += len(encoded)
-        self.count += count
+        self.count += len(values)
         self.max_ms = max(self.max_ms, timestamp_ms)
+        self.marks += marks
+        self._mark = None
+
+    def close(self, codec: int, level: int | None = None) -> Batch:
+        records = b"".join(self._pieces)
+        body = compress(codec, records, level) if codec else records
+        return Batch(body, codec, self.count, self.base_ms, self.max_ms, tuple(self.marks), len(records))
 
 
 class BatchList:
@@ -130,44 +179,35 @@ def encode_values(
 
 def marks_between(marks: Sequence[MarkedRecords], first: int, stop: int) -> list[MarkedRecords]:
     """The marks of the records from index `first` up to `stop` of a batch."""
-    marks_found, position = [], 0
-    for mark, skipped, count in marks:
-        start, end = max(first - position, 0), min(stop - position, count)
-        if start < end:
-            marks_found.append(MarkedRecords(mark, skipped + start, end - start))
-        position += count
-    return marks_found
+    selected: list[MarkedRecords] = []
+    position = 0
+    for mark, indexes in marks:
+        if selected_indexes := indexes[max(first - position, 0) : max(stop - position, 0)]:
+            selected.append((mark, selected_indexes))
+        position += len(indexes)
+    return selected
 
 
 def merge_marks(marks: Sequence[MarkedRecords]) -> Iterator[MarkedRecords]:
-    """The same marks, with neighbours merged that belong together."""
-    mark, first_index, total = None, 0, 0
-    for next_mark, skipped, count in marks:
-        if next_mark is mark and skipped == first_index + total:
-            total += count
-            continue
-        if total:
-            yield MarkedRecords(mark, first_index, total)
-        mark, first_index, total = next_mark, skipped, count
-    if total:
-        yield MarkedRecords(mark, first_index, total)
+    """The same records, with one element for each chunk."""
+    chunks: dict[int, tuple[object, list[Sequence[int]]]] = {}
+    for mark, indexes in marks:
+        if id(mark) in chunks:
+            chunks[id(mark)][1].append(indexes)
+        else:
+            chunks[id(mark)] = mark, [indexes]
+    for mark, parts in chunks.values():
+        yield mark, parts[0] if len(parts) == 1 else _union(parts)
+
+
+def _union(parts: Sequence[Sequence[int]]) -> Sequence[int]:
+    span = range(min([part[0] for part in parts]), max([part[-1] for part in parts]) + 1)
+    return span if sum(map(len, parts)) == len(span) else sorted(chain.from_iterable(parts))
 
 
 def max_encoded_size(key: bytes | None, value: bytes | None, headers: Headers) -> int:
     """The maximum size of a batch with only this record, as Kafka's producer estimates it for its size limits."""
-    size = HEADER_SIZE + RECORD_OVERHEAD
-    for field in (key, value):
-        size += 1 if field is None else len(NUMBERS[len(field)]) + len(field)
-    size += len(NUMBERS[len(headers)])
-    for name, content in headers:
-        encoded_name = name.encode("utf-8", "surrogateescape")
-        size += (
-            len(NUMBERS[len(encoded_name)])
-            + len(encoded_name)
-            + 1
-            + (len(NUMBERS[len(content)]) + len(content) if content else 0)
-        )
-    return size
+    return SINGLE_RECORD_OVERHEAD + len(record_content(key, value, header_list(headers)))
 
 
 def value_overhead(largest: int, delta_ms: int) -> int:

@@ -134,11 +134,11 @@ class PartitionQueue:
 
     # --- sending batches
 
-    def has_nothing_to_send(self, now_ms: float, *, flush: bool = False) -> bool:
+    def has_nothing_to_send(self, now_ms: float, linger_ms: float) -> bool:
         """Whether all batches are in flight, or wait for more records."""
         if len(self._queue) > self._in_flight_count:
             return False
-        return self.current is None or not (flush or now_ms - self._opened_ms >= self._settings.linger_ms)
+        return self.current is None or now_ms - self._opened_ms < linger_ms
 
     @property
     def waiting_count(self) -> int:
@@ -181,9 +181,12 @@ class PartitionQueue:
         self.producer_id, self._epoch, self._sequence = producer_id, epoch, sequence
         self._epoch_is_known = self._recovering = self._sequence_is_broken = False
 
-    def next_batches(self, now_ms: float, most: int, *, flush: bool = False) -> list[QueuedBatch]:
-        """The batches to send now, at most `most`, numbered and marked as in flight."""
-        if self.current and (flush or now_ms - self._opened_ms >= self._settings.linger_ms):
+    def next_batches(self, now_ms: float, most: int, linger_ms: float) -> list[QueuedBatch]:
+        """The batches to send now, at most `most`, numbered and marked as in flight.
+
+        The open batch is closed if it has waited for `linger_ms`.
+        """
+        if self.current and now_ms - self._opened_ms >= linger_ms:
             self.close()
         first = self._in_flight_count
         if len(self._queue) == first or now_ms < self._retry_ms:

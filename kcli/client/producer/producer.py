@@ -10,15 +10,16 @@ from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import accumulate
+from typing import cast
 
 from kcli.client.pipeline import encoding
 from kcli.client.pipeline.client_settings import ProducerSettings
-from kcli.client.pipeline.encoding import Batch, Headers, MarkedRecords
+from kcli.client.pipeline.encoding import RECORD_OVERHEAD, SINGLE_RECORD_OVERHEAD, Batch, Headers, RecordChunk
 from kcli.client.pipeline.meter import timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.available_partitions import AvailablePartitions
 from kcli.client.producer.partition_queue import PartitionQueue
-from kcli.client.producer.partitioner import RoundRobinPartitioner, StickyPartitioner, partition_for_key
+from kcli.client.producer.partitioner import RoundRobinPartitioner, StickyPartitioner, partitions_by_key
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.client.producer.sender import FailedRecords, Sender
 from kcli.errors import Failure
@@ -27,7 +28,8 @@ from kcli_protocol.records.batch import HEADER_SIZE
 
 FULL = 7 / 8
 PATIENCE = 1 / 4  # of the delivery time-out: how long records may stay in the buffer while throttled
-BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or when there are `_max_burst` of them
+BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or when there are enough of them
+QUEUES_PER_BATCH = 4  # sending examines every active queue, so a burst needs more batches when there are many
 
 
 class Producer(Sender):
@@ -70,49 +72,75 @@ class Producer(Sender):
         *,
         partition: int | None = None,
         timestamp_ms: int | None = None,
-        mark: object = None,
-        index: int = 0,
     ) -> None:
-        """Add a record to a batch; waits only for room in the buffer. Raises Failure: unknown topic, no room in time.
+        """Send a chunk of one record."""
+        self.send_chunk(topic, RecordChunk([value], [key], [headers], [timestamp_ms], [partition]))
 
-        mark   returned with the record's batch when it is delivered
-        index  of the record among those with this mark
+    def send_chunk(self, topic: str, chunk: RecordChunk, *, mark: object = None) -> None:
+        """Add records to batches; waits only for room in the buffer. Raises Failure: unknown topic, no room in time.
+
+        mark  identifies this chunk in the `marks` of delivered batches
         """
-        partition_count, available = self._partitions.of(topic)
-        size = encoding.max_encoded_size(key, value, headers)
-        if size > self._largest:
-            self._report_too_large(topic, partition or 0, size, key, value)
-            return
-        sticky: StickyPartitioner | None = None
-        if partition is None:
-            if key is not None and not self._settings.ignore_keys:
-                partition = partition_for_key(key, partition_count)
-            else:
-                sticky = self._sticky_partitioner(topic)
-                partition = sticky.partition(available)
-        time_ms = self._timestamp_ms() if timestamp_ms is None else timestamp_ms
-        queue = self._queue_of(topic, partition)
-        if queue.current and queue.current.size + size - HEADER_SIZE > queue.target_size:
-            self._close_batch(queue, queue.current.size)
-            queue = self._queue_of(topic, partition)
-        batch = queue.current or queue.open_batch(self._network.now_ms(), time_ms)
-        batch.add(key, value, headers, time_ms)
-        if mark is not None:
-            batch.marks.append(MarkedRecords(mark, index, 1))
-        if sticky:
-            sticky.added(size - HEADER_SIZE)
-
-    def send_values(self, topic: str, values: Sequence[bytes], *, mark: object = None) -> None:
-        """Add many records that consist only of values: the fast path."""
-        if not values:
+        if not chunk.values:
             return  # without waiting for the topic, which a broker might create
+        if not (_has_only_values(chunk) and self._add_values(topic, cast("Sequence[bytes]", chunk.values), mark)):
+            self._add_records(topic, chunk, mark)
+
+    def _add_records(self, topic: str, chunk: RecordChunk, mark: object) -> None:
+        """Add records of any kind, in their order."""
+        partition_count, available = self._partitions.of(topic)
+        partitions = self._fixed_partitions(chunk, partition_count)
+        timestamps_ms = self._timestamps_ms(chunk)
+        sticky = self._sticky_partitioner(topic)
+        max_content_size = self._largest - SINGLE_RECORD_OVERHEAD
+        queues: dict[int, PartitionQueue] = {}
+        now_ms = self._network.now_ms()
+        for index, content in enumerate(chunk.contents()):
+            partition = partitions[index]
+            size = len(content)
+            if size > max_content_size:
+                self._report_too_large(topic, chunk, index, SINGLE_RECORD_OVERHEAD + size)
+                continue
+            if partition is None:
+                partition = sticky.partition(available)
+                sticky.added(size + RECORD_OVERHEAD)
+            queue = queues.get(partition)
+            if queue is None:
+                queue = queues[partition] = self._queue_of(topic, partition)
+            batch = queue.current
+            if batch is not None and batch.size + size + RECORD_OVERHEAD > queue.target_size:
+                if self._close_batch(queue, batch.size):
+                    now_ms = self._network.now_ms()
+                    available = self._partitions.of(topic)[1]
+                batch = None
+            if batch is None:
+                batch = self._queue_of(topic, partition).open_batch(now_ms, timestamps_ms[index])
+            batch.add_content(content, timestamps_ms[index], mark, index)
+
+    def _fixed_partitions(self, chunk: RecordChunk, partition_count: int) -> Sequence[int | None]:
+        """The partition that each record specifies, or else that of its key; None if it may go to any partition."""
+        specified = chunk.partitions or [None] * len(chunk.values)
+        if not chunk.keys or self._settings.ignore_keys or None not in specified:
+            return specified
+        by_key = partitions_by_key(chunk.keys, partition_count)
+        return [
+            by_key.get(key) if partition is None else partition
+            for key, partition in zip(chunk.keys, specified, strict=True)
+        ]
+
+    def _timestamps_ms(self, chunk: RecordChunk) -> list[int]:
+        now_ms = self._timestamp_ms()
+        if not chunk.timestamps_ms:
+            return [now_ms] * len(chunk.values)
+        return [now_ms if timestamp_ms is None else timestamp_ms for timestamp_ms in chunk.timestamps_ms]
+
+    def _add_values(self, topic: str, values: Sequence[bytes], mark: object) -> bool:
+        """Add records that consist only of values, a batch at a time. Returns False if they must go one by one."""
         sizes = list(map(len, values))
         has_one_size = sizes.count(sizes[0]) == len(sizes)
         largest = sizes[0] if has_one_size else max(sizes)
         if largest + 128 > self._largest or self._settings.round_robin:
-            for index, value in enumerate(values):
-                self.send(topic, None, value, mark=mark, index=index)
-            return
+            return False
         sticky, time_ms, now_ms = self._sticky_partitioner(topic), self._timestamp_ms(), self._network.now_ms()
         codec, level = self._settings.codec, self._settings.level
         # A batch is never older than its delivery time-out, which limits its time differences.
@@ -128,20 +156,20 @@ class Producer(Sender):
             least_stop = first if queue.current else first + 1  # a value larger than a batch gets its own
             stop = bisect_right(ends, ends[first] + queue.target_size - used_bytes, least_stop + 1) - 1
             size, full_size = ends[stop] - ends[first], queue.target_size * FULL
-            marks = () if mark is None else (MarkedRecords(mark, first, stop - first),)
+            marks = () if mark is None else ((mark, range(first, stop)),)
             batch_values, batch_sizes, first = values[first:stop], sizes[first:stop], stop
             if queue.current is None and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
                 queue.append(encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks), now_ms)
             elif batch_values:
                 batch = queue.open_batch(now_ms, time_ms)
-                batch.add_values(batch_values, batch_sizes, time_ms)
-                batch.marks += marks
+                batch.add_values(batch_values, batch_sizes, time_ms, marks)
                 if batch.size <= full_size:  # beyond that, few more records would cost another round and a copy
                     sticky.added(size)
                     continue
             sticky.change_partition()
             if self._close_batch(queue, used_bytes + size):
                 now_ms, available = self._network.now_ms(), self._partitions.of(topic)[1]
+        return True
 
     def _close_batch(self, queue: PartitionQueue, size: int) -> bool:
         """Close a full batch. Every few batches, also send them and wait for room. Returns whether it did that."""
@@ -149,10 +177,11 @@ class Producer(Sender):
             queue.close()
         self._burst_batches += 1
         self._burst_bytes += size
+        full_burst = max(self._max_burst, len(self._active) // QUEUES_PER_BATCH)
         if self._buffer_use.held_bytes > self._settings.buffer_memory:
             with timing(self._network.meter, "room"):
                 self._make_room()
-        elif self._burst_batches >= self._max_burst or self._burst_bytes >= BURST_BYTES:
+        elif self._burst_batches >= full_burst or self._burst_bytes >= BURST_BYTES:
             self._exchange(has_new_batches=True)
         else:
             return False
@@ -191,7 +220,7 @@ class Producer(Sender):
             else:
                 break
 
-    def _report_too_large(self, topic: str, partition: int, size: int, key: bytes | None, value: bytes | None) -> None:
+    def _report_too_large(self, topic: str, chunk: RecordChunk, index: int, size: int) -> None:
         """Report a record that exceeds the maximum size."""
         name, limit = "max.request.size", self._settings.max_request
         if size <= limit:
@@ -200,7 +229,9 @@ class Producer(Sender):
             f"The message is {size} bytes when serialized which is larger than {limit}, "
             f"which is the value of the {name} configuration."
         )
-        self._failed(FailedRecords(topic, partition, [(key, value, reason)], ErrorCode.MESSAGE_TOO_LARGE))
+        partition = chunk.partitions[index] if chunk.partitions else None
+        record = chunk.keys[index] if chunk.keys else None, chunk.values[index], reason
+        self._failed(FailedRecords(topic, partition or 0, [record], ErrorCode.MESSAGE_TOO_LARGE))
 
     def _sticky_partitioner(self, topic: str) -> StickyPartitioner:
         if topic not in self._sticky:
@@ -212,3 +243,10 @@ class Producer(Sender):
     def _waiting_batches(self, topic: str, partition: int) -> int:
         queue = self._queues.get((topic, partition))
         return queue.waiting_count if queue else 0
+
+
+def _has_only_values(chunk: RecordChunk) -> bool:
+    """Whether a chunk has no other column, and no null value."""
+    if chunk.keys or chunk.headers or chunk.timestamps_ms or chunk.partitions:
+        return False
+    return all(chunk.values) or None not in chunk.values  # the first test is the quicker one

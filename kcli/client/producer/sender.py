@@ -83,6 +83,7 @@ class Sender:
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
         self._senders_made_for = 0, 0  # the state that the senders were created for
         self._flushing, self._wants_offsets = False, offsets
+        self._linger_ms: float = settings.linger_ms  # how long open batches wait at present
         self._expire_ms = 0.0
         self._has_new_results = False  # a batch was delivered or given up since `poll` was called
         self._producer_ids = identity or ProducerIdSource(network, settings)
@@ -145,6 +146,7 @@ class Sender:
     def flush(self, timeout_ms: float = math.inf) -> bool:
         """Send everything, and wait for the responses, at most for this time. Returns whether all have arrived."""
         self._flushing, deadline_ms = True, self._network.now_ms() + timeout_ms
+        self._linger_ms = 0
         try:
             while self._active or self._network.has_unsent_data:
                 remaining_ms = deadline_ms - self._network.now_ms()
@@ -153,13 +155,23 @@ class Sender:
                 self.poll(min(remaining_ms, FOREVER_MS))
         finally:
             self._flushing = False
+            self._linger_ms = self._settings.linger_ms
         return True
 
     def reduce_backlog(self) -> None:
         """Let most waiting batches be sent, without a long wait: for callers that produce as fast as possible.
 
-        Data that is sent soon after it was created is still in the processor's cache.
+        Data that is sent soon after it was created is still in the processor's cache. Open batches stay open, since
+        the caller is about to fill them: with many partitions, each would be sent with one or two records.
         """
+        self._linger_ms = math.inf
+        try:
+            self._exchange(has_new_batches=False)  # the latency of a batch ends when its response is read
+            self._wait_for_small_backlog()
+        finally:
+            self._linger_ms = self._settings.linger_ms
+
+    def _wait_for_small_backlog(self) -> None:
         # Each connection needs batches for all requests in flight, and a burst to replace those that are answered.
         batch_count = (self._settings.in_flight + self._max_burst) * self._network.connection_count
         target_bytes = max(AMPLE_BYTES, batch_count * self._settings.batch_size)
@@ -250,7 +262,7 @@ class Sender:
         return bool(requests)
 
     def _next_batches(self, queue: PartitionQueue, now_ms: float, most: int) -> list[QueuedBatch]:
-        batches = queue.next_batches(now_ms, most, flush=self._flushing)
+        batches = queue.next_batches(now_ms, most, self._linger_ms)
         if self._network.meter:
             for batch in batches:
                 self._network.meter.add(CLIENT, "queue", now_ms - batch.created_ms)
@@ -258,7 +270,7 @@ class Sender:
 
     def _ready_sender(self, queue: PartitionQueue, now_ms: float) -> PartitionSender | None:
         """The sender of a queue with batches to send, if one may be sent now."""
-        if queue.has_nothing_to_send(now_ms, flush=self._flushing):
+        if queue.has_nothing_to_send(now_ms, self._linger_ms):
             return None
         state = self._network.changes, self._producer_ids.produce_version
         if self._senders_made_for != state:

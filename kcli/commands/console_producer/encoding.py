@@ -1,7 +1,7 @@
 """Keys and values that are typed as JSON, and are sent in another format: with a schema, or as numbers."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 
 from kcli.client.connection import Connection
@@ -21,8 +21,6 @@ _NOT_PRINTED = PrintedPart(None, has_frame=False, message=None)
 class EncodingParser:
     """Encodes the keys and values that another parser finds. The keys of `encoders` are KEY and VALUE."""
 
-    plain = False
-
     def __init__(self, parser: LineParser, encoders: Mapping[str, Encoder]) -> None:
         self.splitter = parser.splitter
         self._parser, self._encoders = parser, encoders
@@ -40,6 +38,9 @@ class EncodingParser:
             self._check_tombstone(key, record.printed.get(KEY, _NOT_PRINTED), number)
         warnings, self._warnings = (*record.warnings, *self._warnings), []
         return record._replace(key=key, value=value, headers=tuple(headers), warnings=warnings)
+
+    def parse_together(self, lines: Sequence[bytes]) -> None:
+        return None
 
     def _encode(
         self, part: str, record: ParsedRecord, number: int, headers: list[tuple[str, bytes | None]]

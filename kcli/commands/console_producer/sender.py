@@ -29,6 +29,7 @@ from kcli.text.units import count_of
 from kcli_protocol.messages.metadata import MetadataResponse
 
 MAX_REPORTED = 10  # failures, one by one
+MAX_PARSED = 2048  # lines that are parsed one by one before they are sent: the connections wait meanwhile
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
 
 
@@ -232,30 +233,37 @@ class LineSender:
 
     def _send(self, producer: Producer, lines: list[bytes]) -> None:
         self._read += len(lines)
-        if self._lines.plain and not self._sync:
-            producer.send_values(self._topic, lines)
-            return
-        for line in lines:
-            self._line_number += 1
-            record = self._parse(line)
-            if record is None or not self._has_partition(producer, record.partition):
-                self._read -= 1
-                continue
-            for warning in record.warnings:
-                self._warn(warning)
-            producer.send(
-                self._topic,
-                record.key,
-                record.value,
-                record.headers,
-                partition=record.partition,
-                timestamp_ms=record.timestamp_ms,
-            )
-            if self._sync:
+        if self._sync:
+            for line in lines:
+                self._send_parsed(producer, [line])
                 producer.flush()
                 if self._failed:  # the first failure ends the run
                     return
-        producer.poll(0)
+        elif lines and (chunk := self._lines.parse_together(lines)):
+            self._line_number += len(lines)
+            producer.send_chunk(self._topic, chunk)
+        else:
+            for first in range(0, len(lines), MAX_PARSED):
+                self._send_parsed(producer, lines[first : first + MAX_PARSED])
+
+    def _send_parsed(self, producer: Producer, lines: list[bytes]) -> None:
+        """Send the records of lines. Raises Failure for an invalid line, after sending those before it."""
+        records: list[plan.ParsedRecord] = []
+        try:
+            for line in lines:
+                self._line_number += 1
+                record = self._parse(line)
+                if record is None or not self._has_partition(producer, record.partition):
+                    self._read -= 1
+                    continue
+                for warning in record.warnings:
+                    self._warn(warning)
+                records.append(record)
+        except Failure:
+            if self._has_invalid_line:
+                producer.send_chunk(self._topic, plan.to_chunk(records))
+            raise
+        producer.send_chunk(self._topic, plan.to_chunk(records))
 
     def _has_partition(self, producer: Producer, partition: int | None) -> bool:
         """Whether the topic has the partition of a line. If not, the line is rejected."""

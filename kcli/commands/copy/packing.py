@@ -14,7 +14,7 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, own_records
 from kcli.client.pipeline.encoding import Batch, BatchList
-from kcli.client.producer.partitioner import partition_for_key
+from kcli.client.producer.partitioner import partitions_by_key
 from kcli.commands.copy.plan import LeftRecords, Route
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.offset_range import OffsetRange
@@ -103,8 +103,8 @@ def pack(
             origins[key].append(_Origin(source, range(head.base_offset, head.next_offset)))
             continue
         offsets = defaultdict[TopicPartition, list[int]](list)
-        for record in records:
-            key = route.target, _partition(route, batch.partition, record.key)
+        for record, partition in zip(records, _partitions(route, batch.partition, records), strict=True):
+            key = route.target, partition
             targets[key].add_record(record, head.codec)
             offsets[key].append(record.offset)
         for key, of_target in offsets.items():
@@ -204,8 +204,8 @@ def _can_be_passed_on(batch: FetchedBatch) -> bool:
     return batch.is_whole and not has_gaps and not head.attributes & (APPEND_TIME | DELETE_HORIZON)
 
 
-def _partition(route: Route, source_partition: int, key: bytes | None) -> int:
-    """Records without a key stay together, and so in their order."""
-    if route.by_key and key is not None:
-        return partition_for_key(key, route.target_partitions)
-    return source_partition % route.target_partitions
+def _partitions(route: Route, source_partition: int, records: Sequence[Record]) -> list[int]:
+    """The target partition of each record. Records without a key stay together, and so in their order."""
+    keys = [record.key for record in records]
+    by_key = partitions_by_key(keys, route.target_partitions) if route.by_key else {}
+    return [by_key.get(key, source_partition % route.target_partitions) for key in keys]

@@ -7,6 +7,7 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
+from kcli.client.pipeline.encoding import RecordChunk
 from kcli.errors import Failure, Setup
 from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text.spelling import did_you_mean
@@ -48,6 +49,20 @@ class ParsedRecord(NamedTuple):
     warnings: tuple[str, ...] = ()
 
 
+def to_chunk(records: Sequence[ParsedRecord]) -> RecordChunk:
+    """The same records in columns, without those columns that no record uses."""
+    if not records:
+        return RecordChunk(())
+    keys, values, headers, partitions, timestamps_ms, *_ = zip(*records, strict=True)
+    return RecordChunk(
+        values=values,
+        keys=() if keys.count(None) == len(keys) else keys,
+        headers=headers if any(headers) else (),
+        timestamps_ms=() if timestamps_ms.count(None) == len(timestamps_ms) else timestamps_ms,
+        partitions=() if partitions.count(None) == len(partitions) else partitions,
+    )
+
+
 class RecordParser:
     """Parses lines according to the reader's properties. Raises Failure: the properties contradict each other."""
 
@@ -80,7 +95,9 @@ class RecordParser:
 
     def parse(self, line: bytes, number: int) -> ParsedRecord:
         """Parse one line; `number` counts from 1. Raises Failure with Kafka's message."""
-        rest, headers, key = line, Headers(), None
+        rest = line
+        key: bytes | None = None
+        headers: Headers = ()
         if self.parse_headers:
             block, delimiter, after = rest.partition(self._delimiter)
             if delimiter:
@@ -97,6 +114,17 @@ class RecordParser:
                 message = f"No key separator found on line number {number}: '{_shown(line)}'"
                 raise Failure(message, _expected(self._key_separator, "between key and value", "key.separator"))
         return ParsedRecord(key, self._or_null(rest), headers)
+
+    def parse_together(self, lines: Sequence[bytes]) -> RecordChunk | None:
+        if self.parse_headers:
+            return None
+        if not self.parse_key:
+            return RecordChunk(self._with_nulls(lines))
+        keys, separators, values = zip(*[line.partition(self._key_separator) for line in lines], strict=True)
+        return RecordChunk(self._with_nulls(values), self._with_nulls(keys)) if all(separators) else None
+
+    def _with_nulls(self, fields: Sequence[bytes]) -> Sequence[bytes | None]:
+        return fields if self._null is None else [self._or_null(field) for field in fields]
 
     def _headers(self, block: bytes, number: int) -> Headers:
         pieces = self._split.split(block)
@@ -166,19 +194,17 @@ def property_warnings(program: str, properties: Mapping[str, str], known: Collec
 
 
 class LineParser(Protocol):
-    """Parses the lines of standard input.
-
-    splitter  finds the lines
-    plain     whether each line is a value without key and headers
-    """
+    """Parses the lines of standard input, which its `splitter` finds."""
 
     @property
     def splitter(self) -> LineSplitter: ...
-    @property
-    def plain(self) -> bool: ...
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """Parse one line; `number` counts from 1. Returns None if it has no record. Raises Failure."""
+        ...
+
+    def parse_together(self, lines: Sequence[bytes]) -> RecordChunk | None:
+        """A record for each of one or more lines. Returns None if they have to be parsed one by one."""
         ...
 
 
@@ -188,8 +214,6 @@ class FixedPartsParser:
     headers  NAME=VALUE texts
     raises   Setup: one of them is not
     """
-
-    plain = False
 
     def __init__(
         self,
@@ -217,6 +241,9 @@ class FixedPartsParser:
             headers=(*record.headers, *self._headers),
             partition=record.partition if self._partition is None else self._partition,
         )
+
+    def parse_together(self, lines: Sequence[bytes]) -> None:
+        return None
 
 
 def _typed_header(text: str) -> tuple[str, bytes]:

@@ -9,7 +9,7 @@ used, not their decoded form, unless the producer encodes anew.
 
 import binascii
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.errors import Failure
@@ -21,7 +21,9 @@ from kcli.text.parse_timestamps import LAST_LIKELY_MS, doubtful_number
 
 # Fields that the consumer prints, and that do not become part of the new record.
 IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count", "key_schema", "value_schema"})
-_CONTENTS = [f"{part}{ending}" for part in ("key", "value") for ending in ("", "_base64", "_decoded")]
+_BASE64 = {"key": "key_base64", "value": "value_base64"}
+_DECODED = {"key": "key_decoded", "value": "value_decoded"}
+_CONTENTS = ["key", "value", *_BASE64.values(), *_DECODED.values()]
 FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
 SKIP_ADVICE = "--skip-message-on-error leaves such lines out."
 _NO_TIMESTAMP = -1
@@ -38,8 +40,6 @@ class JsonRecordParser:
     check_schemas     gets the record, the fields and the number of a line that names a schema, and returns warnings
     """
 
-    plain = False
-
     def __init__(
         self, *, keeps_partitions: bool = True, encoded: Collection[str] = (), check_schemas: CheckSchemas | None = None
     ) -> None:
@@ -47,27 +47,16 @@ class JsonRecordParser:
         self.splitter = LineSplitter(None)
         self._keeps_partitions, self._encoded = keeps_partitions, encoded
         self._has_doubted_timestamp = False
+        self._valid_names: set[str] | None = None  # of the last line; most lines have the same fields
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """The record of a line, or None if the line is empty. Raises Failure if it is no record."""
-        if not line.strip():
+        fields = _json_object(line, number)
+        if fields is None:
             return None
-        if line.lstrip().startswith(b"["):
-            advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli console-producer ..."
-            raise Failure(f"Line {number} is not a JSON object, but begins an array", advice)
-        try:
-            fields = exact_json.loads(line)
-        except ValueError as error:
-            raise _invalid(number, f"is not JSON: {error}") from error
-        if not isinstance(fields, dict):
-            raise _invalid(number, "is not a JSON object")
-        if len(fields) > 1 and not fields.keys() & {*_CONTENTS}:
-            advice = 'A record is like {"key": "a", "value": {"id": 1}}. Without --input json, each line is a value.'
-            raise Failure(f"Line {number} has neither a key nor a value", advice)
-        if unknown := sorted(fields.keys() - FIELDS - IGNORED):
-            raise _invalid(number, f"has the unknown field '{unknown[0]}'")
-        if not fields.keys() & {"value", "value_base64", "value_decoded"}:
-            raise _invalid(number, 'has no value: write "value": null for a record without one')
+        if fields.keys() != self._valid_names:
+            _check_names(fields, number)
+            self._valid_names = set(fields)
         timestamp_ms = _timestamp(fields, number)
         record = ParsedRecord(
             self._part(fields, "key", number),
@@ -75,12 +64,18 @@ class JsonRecordParser:
             _headers(fields.get("headers"), number),
             _number(fields, "partition", _MAX_INT, number) if self._keeps_partitions else None,
             timestamp_ms,
-            {name: _printed_part(fields, name, number) for name in self._encoded if f"{name}_decoded" in fields},
+            self._printed_parts(fields, number) if self._encoded else {},
             () if timestamp_ms is None or _is_printed(fields) else self._timestamp_warnings(timestamp_ms, number),
         )
         if self._check_schemas and ("key_schema" in fields or "value_schema" in fields):
             return record._replace(warnings=(*record.warnings, *self._check_schemas(record, fields, number)))
         return record
+
+    def parse_together(self, lines: Sequence[bytes]) -> None:
+        return None
+
+    def _printed_parts(self, fields: Mapping[str, JsonValue], number: int) -> dict[str, PrintedPart]:
+        return {name: _printed_part(fields, name, number) for name in self._encoded if _DECODED[name] in fields}
 
     def _timestamp_warnings(self, timestamp_ms: int, number: int) -> tuple[str, ...]:
         doubt = None if self._has_doubted_timestamp else doubtful_number(timestamp_ms)
@@ -93,9 +88,9 @@ class JsonRecordParser:
         return (f"Warning: in line {number}, the timestamp {doubt.message}\n{advice}",)
 
     def _part(self, fields: Mapping[str, JsonValue], name: str, number: int) -> bytes | None:
-        decoded = f"{name}_decoded"
+        decoded = _DECODED[name]
         if name not in self._encoded:
-            if decoded in fields and name not in fields and f"{name}_base64" not in fields:
+            if decoded in fields and name not in fields and _BASE64[name] not in fields:
                 option = "--schema" if name == "value" else "--key-schema"
                 raise _invalid(number, f"has only {decoded}, which needs {option} or --{name}-format")
             return _content(fields, name, number)
@@ -104,6 +99,33 @@ class JsonRecordParser:
         if isinstance(fields.get(name), str) and not _is_printed(fields):  # a printed one has the JSON in its text
             return exact_json.dumps(fields[name])
         return _content(fields, name, number)
+
+
+def _json_object(line: bytes, number: int) -> dict[str, JsonValue] | None:
+    """The fields of a line, or None if it is empty."""
+    text = line.lstrip()
+    if not text:
+        return None
+    if text.startswith(b"["):
+        advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli console-producer ..."
+        raise Failure(f"Line {number} is not a JSON object, but begins an array", advice)
+    try:
+        fields = exact_json.loads(line)
+    except ValueError as error:
+        raise _invalid(number, f"is not JSON: {error}") from error
+    if not isinstance(fields, dict):
+        raise _invalid(number, "is not a JSON object")
+    return fields
+
+
+def _check_names(fields: Mapping[str, JsonValue], number: int) -> None:
+    if len(fields) > 1 and not fields.keys() & {*_CONTENTS}:
+        advice = 'A record is like {"key": "a", "value": {"id": 1}}. Without --input json, each line is a value.'
+        raise Failure(f"Line {number} has neither a key nor a value", advice)
+    if unknown := sorted(fields.keys() - FIELDS - IGNORED):
+        raise _invalid(number, f"has the unknown field '{unknown[0]}'")
+    if not fields.keys() & {"value", "value_base64", "value_decoded"}:
+        raise _invalid(number, 'has no value: write "value": null for a record without one')
 
 
 def _printed_part(fields: Mapping[str, Any], name: str, number: int) -> PrintedPart:
@@ -127,8 +149,8 @@ def _timestamp(fields: Mapping[str, Any], number: int) -> int | None:
 
 def _number(fields: Mapping[str, Any], name: str, largest: int, number: int) -> int | None:
     content = fields.get(name)
-    if content is None:
-        return None
+    if content is None or (type(content) is int and 0 <= content <= largest):
+        return content
     # Spreadsheets and JavaScript write whole numbers as 3.0, or as texts.
     is_whole_float = isinstance(content, float) and content.is_integer() and content < _MAX_EXACT_FLOAT
     if is_whole_float or (isinstance(content, str) and re.fullmatch(r" *[0-9]{1,19} *", content)):
@@ -140,7 +162,7 @@ def _number(fields: Mapping[str, Any], name: str, largest: int, number: int) -> 
 
 def _content(fields: Mapping[str, Any], name: str, number: int) -> bytes | None:
     """The bytes of a key, a value, or a part of a header."""
-    encoded = fields.get(f"{name}_base64")
+    encoded = fields.get(_BASE64[name])
     if encoded is None:
         return _text(fields.get(name))
     if fields.get(name) is not None:
@@ -152,13 +174,13 @@ def _content(fields: Mapping[str, Any], name: str, number: int) -> bytes | None:
 
 
 def _text(content: JsonValue) -> bytes | None:
-    if content is None or isinstance(content, str):
-        return None if content is None else content.encode()
-    return exact_json.dumps(content)
+    if isinstance(content, str):
+        return content.encode()
+    return None if content is None else exact_json.dumps(content)
 
 
 def _headers(headers: object, number: int) -> Headers:
-    if headers is None:
+    if headers is None or headers == []:
         return ()
     if isinstance(headers, dict):
         return tuple((name, _text(value)) for name, value in headers.items())

@@ -5,7 +5,7 @@ a zigzag varint, and a length below 0 means null. Header names that are not UTF-
 Source: KIP-98, KIP-82 (headers); zigzag varints as in Protocol Buffers.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -23,6 +23,7 @@ from kcli_protocol.records.batch import (
 
 RECORD_MIN_BYTES = 6  # one each for attributes, two deltas, two lengths and the number of headers
 NULL = b"\1"  # the varint of -1, in place of a length
+NO_HEADERS = b"\0"  # their number
 _VARINT_BITS = 70  # in ten bytes, the most that a 64-bit number needs
 _MAX_NUMBERS = 1 << 16  # whose varints are cached
 
@@ -180,17 +181,28 @@ def record(
     headers: Iterable[tuple[str, bytes | None]],
 ) -> bytes:
     """An encoded record, with its length."""
-    headers = tuple(headers)
-    parts = [b"\0", NUMBERS[timestamp_delta], NUMBERS[offset_delta]]
-    for field in (key, value):
-        parts += (NULL,) if field is None else (NUMBERS[len(field)], field)
-    parts.append(NUMBERS[len(headers)])
-    for name, content in headers:
-        raw = name.encode("utf-8", "surrogateescape")
-        parts += (NUMBERS[len(raw)], raw)
-        parts += (NULL,) if content is None else (NUMBERS[len(content)], content)
-    whole = b"".join(parts)
-    return NUMBERS[len(whole)] + whole
+    content = record_content(key, value, header_list(tuple(headers)))
+    deltas = b"\0" + NUMBERS[timestamp_delta] + NUMBERS[offset_delta]
+    return b"".join((NUMBERS[len(deltas) + len(content)], deltas, content))
+
+
+def record_content(key: bytes | None, value: bytes | None, encoded_headers: bytes) -> bytes:
+    """The end of an encoded record, from its key on, which does not depend on its place in a batch."""
+    key_size = NULL if key is None else NUMBERS[len(key)]
+    value_size = NULL if value is None else NUMBERS[len(value)]
+    return b"".join((key_size, key or b"", value_size, value or b"", encoded_headers))
+
+
+def header_list(headers: Sequence[tuple[str, bytes | None]]) -> bytes:
+    """The encoded headers of a record, with their number."""
+    if not headers:
+        return NO_HEADERS
+    parts = [NUMBERS[len(headers)]]
+    for name, value in headers:
+        encoded_name = name.encode("utf-8", "surrogateescape")
+        parts += (NUMBERS[len(encoded_name)], encoded_name)
+        parts += (NULL,) if value is None else (NUMBERS[len(value)], value)
+    return b"".join(parts)
 
 
 class _Numbers(dict[int, bytes]):

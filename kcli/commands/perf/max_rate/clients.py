@@ -19,7 +19,7 @@ from kcli.commands.perf.max_rate.probes import ConnectionProbe, ProcessorProbe
 from kcli.errors import Failure
 from kcli.perf.model import Latencies
 from kcli.perf.payloads import Payloads
-from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK, send_chunk
+from kcli.perf.producer_run import CHUNK_BYTES, MAX_CHUNK
 from kcli_protocol.records.batch import APPEND_TIME
 from kcli_protocol.special_timestamps import LATEST
 
@@ -142,10 +142,9 @@ class _StepProducer:
         """Send a chunk. Its timestamp is the time at which it was due, from which the consumers measure."""
         overdue_ms = self._elapsed_ms() - self._timeline.pace.moment_ms(first)
         self._timestamp_ms = round(_wall_clock_ms() - overdue_ms)
-        values = self._payloads.values(first, count)
-        keys = self._payloads.keys(first, count) if self._payloads.keys else None
+        chunk = self._payloads.chunk(first, count, self._headers)
         self._transactions.before_send(self._network.now_ms())
-        send_chunk(self._producer, self._topic, keys, values, self._headers, first)
+        self._producer.send_chunk(self._topic, chunk, mark=first)
 
     def _send(self) -> None:
         timeline, producer = self._timeline, self._producer
@@ -177,9 +176,9 @@ class _StepProducer:
         if self._is_aborting:  # the timeline is closed
             return
         elapsed_ms = self._elapsed_ms()
-        for first, skipped, count in batch.marks:
+        for first, indexes in batch.marks:
             assert isinstance(first, int), "records are marked with the index of the first one of their chunk"
-            self._timeline.acknowledge(first + skipped, count, elapsed_ms)
+            self._timeline.acknowledge(first, indexes, elapsed_ms)
 
     def _on_failed(self, failed: FailedRecords) -> None:
         if self._is_aborting:

@@ -59,9 +59,15 @@ def test_a_failure_or_a_signal_keeps_its_exit_code(report: Report, exit_code: in
 
 def test_records_that_were_due_one_after_the_other_have_their_own_latencies() -> None:
     slow, fast = Latencies(), Latencies()
-    slow.add_paced(10.0, 2.0, 3)
-    fast.add_paced(10.0, 1 / 32, 4)
+    slow.add_paced(10.0, 2.0, range(3))
+    fast.add_paced(10.0, 1 / 32, range(4))
     assert (slow.counts, fast.counts) == ({10_000: 1, 8000: 1, 6000: 1}, {10_000: 3, 9906: 1})
+
+
+def test_the_records_of_one_partition_were_due_with_gaps() -> None:
+    latencies = Latencies()
+    latencies.add_paced(10.0, 1 / 32, [0, 2, 32, 64, 65])
+    assert latencies.counts == {10_000: 2, 9000: 1, 8000: 2}
 
 
 @pytest.mark.parametrize(("tool", "options"), TOOLS)

@@ -1,6 +1,6 @@
 """Counts what the clients of a step do, slice by slice, and joins their reports. Times count from the step's start."""
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Sequence
 from itertools import accumulate, pairwise
@@ -55,15 +55,14 @@ class Timeline:
         """How long the oldest record has waited, if records are acknowledged in their order."""
         return elapsed_ms - self.pace.moment_ms(self.arrivals.records)
 
-    def acknowledge(self, first: int, count: int, elapsed_ms: float) -> None:
-        """Count the records from the index `first` on."""
-        self.arrivals.add(count, elapsed_ms)
-        stop = first + count
-        while first < stop:
-            index = bisect_right(self._firsts, first) - 1
-            slice_stop = min(stop, self._firsts[index + 1])
-            self.latencies[index].add_paced(elapsed_ms - first * self._gap_ms, self._gap_ms, slice_stop - first)
-            first = slice_stop
+    def acknowledge(self, first: int, indexes: Sequence[int], elapsed_ms: float) -> None:
+        """Count records by their ascending indexes in a chunk that begins with the record `first`."""
+        self.arrivals.add(len(indexes), elapsed_ms)
+        while indexes:
+            slice_index = bisect_right(self._firsts, first + indexes[0]) - 1
+            count = bisect_left(indexes, self._firsts[slice_index + 1] - first)
+            self.latencies[slice_index].add_paced(elapsed_ms - first * self._gap_ms, self._gap_ms, indexes[:count])
+            indexes = indexes[count:]
 
     def close(self, stopped_ms: float, elapsed_ms: float) -> None:
         """Count the records that were due by `stopped_ms` and are not acknowledged, with the least they have waited."""
@@ -114,7 +113,7 @@ def add_end_to_end(latencies: Latencies, batch: Header, read_ms: float) -> None:
     """Count the records of a batch that was read at this wall-clock time, as if they were due at an even pace."""
     span_ms = batch.max_timestamp - batch.base_timestamp
     if span_ms > 0 and batch.count > 1:
-        latencies.add_paced(read_ms - batch.base_timestamp, span_ms / (batch.count - 1), batch.count)
+        latencies.add_paced(read_ms - batch.base_timestamp, span_ms / (batch.count - 1), range(batch.count))
     else:
         latencies.add(read_ms - batch.base_timestamp, batch.count)
 

@@ -8,9 +8,9 @@ import pytest
 from kcli.client.consumer.batch_data_size import known_data_size
 from kcli.client.consumer.fetched_counts import count_partition, record_bytes
 from kcli.client.pipeline.decoding import Corrupt
-from kcli.client.pipeline.encoding import record
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import Header
+from kcli_protocol.records.body import record
 from tests.support.thorough import seeds
 
 

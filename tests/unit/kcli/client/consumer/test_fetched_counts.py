@@ -8,8 +8,9 @@ import pytest
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.fetched_counts import FetchedCount, Receive, count_partition, record_bytes
 from kcli.client.pipeline.decoding import Corrupt
-from kcli.client.pipeline.encoding import OpenBatch, record
+from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL
+from kcli_protocol.records.body import record
 from tests.support.thorough import seeds
 
 ALL = 1 << 62

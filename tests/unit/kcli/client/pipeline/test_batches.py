@@ -13,10 +13,11 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from kcli.client.pipeline import decoding, encoding
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, has_leading_zero
-from kcli.client.pipeline.encoding import Batch, MarkedRecords, OpenBatch
+from kcli.client.pipeline.encoding import Batch, OpenBatch
 from kcli.errors import Failure
 from kcli_protocol.records import body
 from kcli_protocol.records.batch import APPEND_TIME, HEADER_SIZE, SNAPPY, Header, Record
+from kcli_protocol.records.body import record as encode_record
 from kcli_protocol.records.body import zigzag
 from kcli_protocol.records.compression import compress
 
@@ -121,13 +122,9 @@ def test_values_of_one_size_are_written_as_one_by_one(count: int, size: int, lat
 
 
 def test_the_marks_of_a_part_of_a_batch() -> None:
-    marks = [MarkedRecords("a", 0, 3), MarkedRecords("b", 2, 1), MarkedRecords("c", 0, 4)]
+    marks = [("a", range(3)), ("b", [2]), ("c", [0, 4, 5, 9])]
     assert encoding.marks_between(marks, 0, 8) == marks
-    assert encoding.marks_between(marks, 2, 5) == [
-        MarkedRecords("a", 2, 1),
-        MarkedRecords("b", 2, 1),
-        MarkedRecords("c", 0, 1),
-    ]
+    assert encoding.marks_between(marks, 2, 6) == [("a", range(2, 3)), ("b", [2]), ("c", [0, 4])]
     assert encoding.marks_between(marks, 3, 3) == []
 
 
@@ -144,8 +141,8 @@ def test_runs_of_values_of_one_size_are_read(count: int, size: int) -> None:
 def test_a_run_is_taken_whole(first: int, later: int, size: int) -> None:
     """From a record to the next one whose offset needs one more byte: this makes counting fast."""
     value = b"v" * size
-    record = encoding.record(first, later, None, value, ())
-    run = b"".join(encoding.record(first + index, later, None, value, ()) for index in range(50))
+    record = encode_record(first, later, None, value, ())
+    run = b"".join(encode_record(first + index, later, None, value, ()) for index in range(50))
     sizes = len(zigzag(later)), len(zigzag(first))
     found: list[bytes | None] = []
     assert decoding._run(b"before" + run + b"behind", 6, len(record), size, *sizes, found) == 6 + len(run)
@@ -176,7 +173,7 @@ def test_a_block_gives_what_lies_between_start_and_end(given: list[Row], start: 
 
 def test_a_compacted_batch_is_read_by_the_offsets_of_its_records() -> None:
     """Compaction removes records and keeps the offsets of the others."""
-    kept = b"".join(encoding.record(index, 0, None, b"v%d" % index, ()) for index in (2, 5))
+    kept = b"".join(encode_record(index, 0, None, b"v%d" % index, ()) for index in (2, 5))
     read = block(rehead(kept, count=2, last_delta=9), start=3)
     assert read.values() == [b"v5"]
     assert [record.offset for record in read.records()] == [5]
@@ -184,7 +181,7 @@ def test_a_compacted_batch_is_read_by_the_offsets_of_its_records() -> None:
 
 
 def test_an_append_time_is_that_of_every_record() -> None:
-    body = encoding.record(0, 0, None, b"a", ()) + encoding.record(1, 77, None, b"b", ())
+    body = encode_record(0, 0, None, b"a", ()) + encode_record(1, 77, None, b"b", ())
     read = block(rehead(body, count=2, last_delta=1, attributes=APPEND_TIME))
     assert [record.timestamp for record in read.records()] == [START_MS + 9] * 2
 
@@ -235,7 +232,7 @@ def test_old_formats_are_recognized() -> None:
 
 
 def test_a_batch_that_promises_more_records_is_corrupt() -> None:
-    body = encoding.record(0, 0, None, b"a", ())
+    body = encode_record(0, 0, None, b"a", ())
     for read in (block(rehead(body, count=2, last_delta=1)).values, block(rehead(body, count=2, last_delta=1)).records):
         with pytest.raises(Corrupt, match="t-0 has a record that cannot be read"):
             read()
@@ -243,7 +240,7 @@ def test_a_batch_that_promises_more_records_is_corrupt() -> None:
 
 @pytest.mark.parametrize("padding", [b"\0", b"\0\0\0"])
 def test_a_record_that_is_not_as_long_as_it_says_is_corrupt(padding: bytes) -> None:
-    sound = encoding.record(0, 0, None, b"a", ())
+    sound = encode_record(0, 0, None, b"a", ())
     padded = zigzag(len(sound) - 1 + len(padding)) + sound[1:] + padding
     damaged = block(rehead(padded, count=1, last_delta=0))
     for read in (damaged.values, damaged.records):
@@ -282,7 +279,7 @@ def test_a_bare_snappy_block_is_read() -> None:
 @given(row_lists)
 def test_the_upper_bound_holds(given: list[Row]) -> None:
     for key, value, headers, _ in given:
-        size = len(encoding.record(999_999, 10**12, key, value, headers))
+        size = len(encode_record(999_999, 10**12, key, value, headers))
         assert size <= encoding.max_encoded_size(key, value, headers) - HEADER_SIZE
 
 
@@ -291,7 +288,7 @@ def test_the_overhead_of_values_is_an_upper_bound(values: list[bytes], delta_ms:
     largest = max(map(len, values))
     overhead = encoding.value_overhead(largest, delta_ms)
     for value in values:
-        assert len(encoding.record((1 << 19) - 1, delta_ms, None, value, ())) <= len(value) + overhead
+        assert len(encode_record((1 << 19) - 1, delta_ms, None, value, ())) <= len(value) + overhead
 
 
 def test_the_limit_of_a_request_counts_as_kafkas_producer_does() -> None:
@@ -312,22 +309,9 @@ def test_a_batch_that_was_never_open_is_the_same(values: list[bytes], codec: int
     assert encoding.encode_values(values, list(map(len, values)), START_MS, codec, None) == batch.close(codec)
 
 
-def test_neighbours_of_one_mark_are_reported_together() -> None:
-    a, b = object(), object()
-    marks = [
-        MarkedRecords(a, 0, 3),
-        MarkedRecords(a, 3, 2),
-        MarkedRecords(b, 0, 1),
-        MarkedRecords(b, 2, 4),
-        MarkedRecords(a, 5, 1),
-        MarkedRecords(a, 6, 1),
-    ]
-    assert list(encoding.merge_marks(marks)) == [
-        MarkedRecords(a, 0, 5),
-        MarkedRecords(b, 0, 1),
-        MarkedRecords(b, 2, 4),
-        MarkedRecords(a, 5, 2),
-    ]
+def test_the_records_of_one_chunk_are_reported_together() -> None:
+    marks = [("a", range(3)), ("b", [0, 7]), ("a", [4]), ("c", [1, 3]), ("b", range(2, 4)), ("a", [3, 5])]
+    assert list(encoding.merge_marks(marks)) == [("a", range(6)), ("b", [0, 2, 3, 7]), ("c", [1, 3])]
     assert list(encoding.merge_marks([])) == []
 
 

@@ -23,6 +23,7 @@ from kcli.client.pipeline.broker_connection import (
     monotonic_ms,
     open_connection,
 )
+from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.pipeline.network import Network
 from kcli.errors import Failure, Refused, Unreachable
@@ -317,7 +318,7 @@ def test_over_tls(identity: tuple[Path, Path]) -> None:
         try:
             sender = Sender(cluster, settings)
             with sender.network:
-                sender.producer.send_values("t", VALUES + large)
+                sender.producer.send_chunk("t", RecordChunk(VALUES + large))
                 sender.producer.flush()
             consumer = Consumer(cluster, settings)
             with consumer.network:

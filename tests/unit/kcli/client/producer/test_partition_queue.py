@@ -11,9 +11,9 @@ from kcli_protocol.errors import ErrorCode
 from tests.support.partition_queues import AGAIN, FAILED, ID, INVALID_RECORD, SETTINGS, add, outbox
 
 
-def taken(box: PartitionQueue, now_ms: float = 0) -> list[QueuedBatch]:
+def taken(box: PartitionQueue, now_ms: float = 0, linger_ms: float = 0) -> list[QueuedBatch]:
     """All batches that may be sent now."""
-    return box.next_batches(now_ms, 100)
+    return box.next_batches(now_ms, 100, linger_ms)
 
 
 def numbers(parcels: list[QueuedBatch]) -> list[tuple[int, int]]:
@@ -42,15 +42,15 @@ def test_the_first_batch_of_a_producer_goes_alone() -> None:
 def test_an_open_batch_goes_out_when_it_has_lingered() -> None:
     box = outbox(settings=SETTINGS._replace(linger_ms=50))
     box.open_batch(100, 1000).add(None, b"a", (), 1000)
-    assert taken(box, 149) == []
+    assert taken(box, linger_ms=50, now_ms=149) == []
     assert 150 in list(box.wake_times())
-    assert taken(box, 150)
+    assert taken(box, linger_ms=50, now_ms=150)
 
 
 def test_a_flush_does_not_wait_for_that() -> None:
     box = outbox(settings=SETTINGS._replace(linger_ms=50))
     box.open_batch(100, 1000).add(None, b"a", (), 1000)
-    assert box.next_batches(100, 1, flush=True)
+    assert box.next_batches(100, 1, linger_ms=0)
 
 
 def test_a_lost_answer_is_asked_for_again_under_the_same_number() -> None:

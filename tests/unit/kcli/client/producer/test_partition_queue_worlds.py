@@ -60,7 +60,7 @@ class World:
         if self.box.needs_producer_id:
             self.ids += 1
             self.box.set_producer(self.ids, 0)
-        for batch in self.box.next_batches(self.now, self.rng.randint(1, 5)):
+        for batch in self.box.next_batches(self.now, self.rng.randint(1, 5), linger_ms=0):
             self.under_way.append((batch, b"".join(batch.pieces(0))))
 
     def arrive(self) -> None:

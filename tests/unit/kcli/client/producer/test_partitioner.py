@@ -7,12 +7,24 @@ from hypothesis import given
 from hypothesis import strategies as st
 from kafka.partitioner.default import murmur2 as theirs
 
-from kcli.client.producer.partitioner import StickyPartitioner, murmur2, partition_for_key
+from kcli.client.producer.partitioner import StickyPartitioner, murmur2, partition_for_key, partitions_by_key
 
 
-@given(st.binary(max_size=40))
-def test_the_hash_is_kafka_pythons(key: bytes) -> None:
-    assert murmur2(key) == theirs(key) & 0xFFFFFFFF
+@given(st.integers(0, 40).flatmap(lambda size: st.lists(st.binary(min_size=size, max_size=size), min_size=1)))
+def test_the_hash_is_kafka_pythons(keys: list[bytes]) -> None:
+    assert list(murmur2(keys)) == [theirs(key) & 0xFFFFFFFF for key in keys]
+
+
+def test_the_lanes_of_keys_do_not_overflow_into_each_other() -> None:
+    for size in range(14):
+        keys = [bytes([byte]) * size for byte in (255, 255, 0, 255, 128, 0, 1)]
+        assert list(murmur2(keys)) == [theirs(key) & 0xFFFFFFFF for key in keys]
+
+
+@given(st.lists(st.none() | st.binary(max_size=9)), st.integers(1, 1000))
+def test_keys_of_any_lengths_get_their_partitions_together(keys: list[bytes | None], count: int) -> None:
+    expected = {key: (theirs(key) & 0x7FFFFFFF) % count for key in keys if key is not None}
+    assert partitions_by_key(keys, count) == expected
 
 
 @pytest.mark.parametrize(
@@ -28,7 +40,7 @@ def test_the_hash_is_kafka_pythons(key: bytes) -> None:
 )
 def test_the_hash_is_javas(key: bytes, value: int) -> None:
     """Vectors of Kafka's UtilsTest."""
-    assert murmur2(key) == value & 0xFFFFFFFF
+    assert list(murmur2([key])) == [value & 0xFFFFFFFF]
 
 
 def test_a_key_has_a_partition() -> None:

@@ -4,16 +4,18 @@ import random
 import time
 from collections.abc import Callable
 from functools import partial
-from itertools import chain, count
+from itertools import count, zip_longest
 from typing import Any
 
 import pytest
 
 from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partitioner import partition_for_key
 from kcli.client.producer.sender import AMPLE_BYTES, EASE_MS, FailedRecords
 from kcli.errors import Failure, Refused, Unreachable
+from kcli_protocol.records import body
 from tests.support.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
 from tests.support.nodes import HOST
 from tests.support.senders import VALUES, Sender, sender
@@ -29,7 +31,7 @@ NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
 def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **settings: str) -> Sender:
     """Send VALUES to `t`, and wait for the answers."""
     with sender(cluster, network, **settings) as producer:
-        producer.producer.send_values("t", VALUES)
+        producer.producer.send_chunk("t", RecordChunk(VALUES))
         producer.producer.flush()
         assert not producer.producer.has_pending
     return producer
@@ -37,7 +39,7 @@ def sent(cluster: LogCluster, network: Callable[..., Network] = Network, **setti
 
 def test_sending_no_values_does_not_ask_for_the_topic() -> None:
     with LogCluster({"t": 1}) as cluster, sender(cluster, max_block_ms="50") as producer:
-        producer.producer.send_values("missing", [])
+        producer.producer.send_chunk("missing", RecordChunk([]))
         assert "missing" not in producer.network.topology.topics
 
 
@@ -129,7 +131,7 @@ def test_a_leader_with_a_long_queue_gets_less_than_its_half() -> None:
         for value in VALUES[:200]:
             producer.producer.send("t", None, value, partition=0)
         for value in VALUES[200:]:
-            producer.producer.send_values("t", [value])
+            producer.producer.send_chunk("t", RecordChunk([value]))
         until(lambda: not producer.producer.poll(1) and producer.delivered > 125, 10, "the records of the other leader")
 
 
@@ -147,7 +149,7 @@ def test_who_hurries_leaves_little_behind_but_does_not_wait_for_long(
             cluster, {"batch.size": "10000", "acks": acks}, partial(Network, clock=lambda: next(ticks) * tick_ms / 1000)
         )
         with sender.network:
-            sender.producer.send_values("t", values)
+            sender.producer.send_chunk("t", RecordChunk(values))
             sender.producer.reduce_backlog()
             assert (sender.producer.held_bytes > AMPLE_BYTES) == bool(troubles)
 
@@ -159,7 +161,7 @@ def test_batches_that_may_be_in_flight_are_no_backlog() -> None:
         sender = Sender(cluster, settings, partial(Network, clock=lambda: next(ticks) / 1000))
         sender.producer.partitions("t")
         with cluster.lock, sender.network:
-            sender.producer.send_values("t", [b"x" * 10_000] * 100)
+            sender.producer.send_chunk("t", RecordChunk([b"x" * 10_000] * 100))
             start_ms = sender.network.now_ms()
             sender.producer.reduce_backlog()
             assert sender.producer.held_bytes > AMPLE_BYTES
@@ -235,7 +237,7 @@ def test_a_record_that_is_too_large_for_the_broker_fails_alone() -> None:
 @pytest.mark.parametrize("limit", ["max.request.size", "buffer.memory"])
 def test_a_record_that_no_request_or_buffer_has_room_for_is_not_even_sent(limit: str) -> None:
     with LogCluster({"t": 1}) as cluster, sender(cluster, **{limit: "1000"}) as producer:
-        producer.producer.send_values("t", [b"a", b"x" * 1000, b"b"])
+        producer.producer.send_chunk("t", RecordChunk([b"a", b"x" * 1000, b"b"]))
         producer.producer.flush()
         assert cluster.values() == [b"a", b"b"]
     assert producer.reasons == [
@@ -252,6 +254,66 @@ def test_keys_choose_their_partitions() -> None:
         producer.producer.flush()
         for index in range(3):
             assert cluster.logs["t", index].values() == [key for key in keys if partition_for_key(key, 3) == index]
+
+
+@pytest.mark.parametrize("seed", seeds(6, thorough=60))
+def test_the_records_of_chunks_reach_their_partitions_whole_and_in_order(seed: int) -> None:
+    """With random combinations of columns. A record's value ends with its number."""
+    rng, numbers = random.Random(seed), count()
+    expected: list[tuple[int | None, tuple[Any, ...]]] = []
+
+    def column(size: int, choices: list[Any]) -> list[Any]:
+        return rng.choices(choices, k=size) if rng.random() < 0.5 else []
+
+    with LogCluster({"t": 3}, nodes=2, troubles=[None, LOSE, None, MOVE]) as cluster, sender(cluster) as producer:
+        for size in rng.choices([1, 2, 30], k=20):
+            chunk = RecordChunk(
+                values=[bytes(rng.choice([0, 60, 300])) + b"%d" % next(numbers) for _ in range(size)],
+                keys=column(size, [None, b"", *(rng.randbytes(rng.randrange(9)) for _ in range(9))]),
+                headers=column(size, [(), (("a", b"1"),), (("a", None), ("ä", b""))]),
+                timestamps_ms=column(size, [None, 0, 999, 1 << 41]),
+                partitions=column(size, [None, None, 0, 2]),
+            )
+            producer.producer.send_chunk("t", chunk)
+            for value, key, headers, timestamp_ms, partition in zip_longest(*chunk):
+                if partition is None and key is not None:
+                    partition = partition_for_key(key, 3)
+                expected.append(
+                    (partition, (1000 if timestamp_ms is None else timestamp_ms, key, value, headers or ()))
+                )
+        producer.producer.flush()
+        logs = [
+            [tuple(record[1:]) for _, batch in cluster.logs["t", index].batches for record in body.of_batch(batch)]
+            for index in range(3)
+        ]
+    assert sum(map(len, logs)) == len(expected)
+    for index, log in enumerate(logs):
+        assert log == [
+            record for partition, record in expected if partition == index or (partition is None and record in log)
+        ]
+
+
+def test_null_and_empty_values_stay_apart() -> None:
+    with LogCluster({"t": 1}) as cluster, sender(cluster) as producer:
+        producer.producer.send_chunk("t", RecordChunk([b"a", b"", None]))
+        producer.producer.send_chunk("t", RecordChunk([b"", b"b"]))
+        producer.producer.flush()
+        assert cluster.values() == [b"a", b"", None, b"", b"b"]
+
+
+def test_reducing_the_backlog_leaves_open_batches_for_the_next_chunk() -> None:
+    """Each reading of the clock takes a millisecond, so that linger.ms is over."""
+    ticks = count()
+    with LogCluster({"t": 3}) as cluster:
+        sender = Sender(cluster, {"linger.ms": "1"}, partial(Network, clock=lambda: next(ticks) / 1000))
+        with sender.network:
+            sender.producer.send("t", None, b"connects", partition=0)
+            sender.producer.flush()
+            for value in VALUES[:4]:
+                sender.producer.send_chunk("t", RecordChunk([value] * 3, partitions=range(3)))
+                sender.producer.reduce_backlog()
+            sender.producer.flush()
+        assert [len(log.batches) for log in cluster.logs.values()] == [2, 1, 1]
 
 
 def test_values_without_keys_go_to_all_partitions() -> None:
@@ -272,7 +334,7 @@ def test_records_go_round_whatever_their_keys() -> None:
     with LogCluster({"t": 3}) as cluster:
         sender = Sender(cluster, settings)
         with sender.network:
-            sender.producer.send_values("t", VALUES[:7])
+            sender.producer.send_chunk("t", RecordChunk(VALUES[:7]))
             for value in VALUES[7:9]:
                 sender.producer.send("t", b"key", value)
             sender.producer.flush()
@@ -375,7 +437,7 @@ def test_the_buffer_has_a_limit() -> None:
         sender(cluster, **settings) as producer,
         pytest.raises(Failure, match="Failed to allocate 200 bytes within the configured max blocking time 50 ms"),
     ):
-        producer.producer.send_values("t", VALUES)
+        producer.producer.send_chunk("t", RecordChunk(VALUES))
 
 
 def test_a_small_buffer_is_enough() -> None:
@@ -405,13 +467,12 @@ def test_nobody_listens() -> None:
 def test_marks_come_back_with_their_records() -> None:
     """Also when a batch had to be split, and when records of one call went into several batches."""
     with LogCluster({"t": 1}, max_message_bytes=150) as cluster, sender(cluster, batch_size="400") as producer:
-        producer.producer.send_values("t", VALUES[:100], mark="bulk")
-        producer.producer.send("t", b"k", b"v", mark="one", index=5)
+        producer.producer.send_chunk("t", RecordChunk(VALUES[:100]), mark="bulk")
+        producer.producer.send_chunk("t", RecordChunk(VALUES[:100], VALUES[:100]), mark="keyed")
         producer.producer.flush()
-        assert cluster.values() == [*VALUES[:100], b"v"]
-    bulk = (range(first, first + count) for mark, first, count in producer.marks if mark == "bulk")
-    assert sorted(chain(*bulk)) == list(range(100))
-    assert [row for row in producer.marks if row.mark == "one"] == [("one", 5, 1)]
+        assert cluster.values() == VALUES[:100] * 2
+    for name in ("bulk", "keyed"):
+        assert [index for mark, indexes in producer.marks if mark == name for index in indexes] == list(range(100))
 
 
 @pytest.mark.parametrize(("rack", "partitions"), [("b", {1, 3}), ("elsewhere", {0, 1, 2, 3})])

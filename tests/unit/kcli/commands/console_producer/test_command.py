@@ -168,6 +168,20 @@ def test_lines_before_an_invalid_one_are_sent(kcli: Kcli) -> None:
     assert kcli.cluster.values() == [b"v"]
 
 
+@pytest.mark.parametrize(
+    ("options", "line", "message"),
+    [
+        ("--reader-property parse.key=true", b"k\t%099d\n", "No key separator found on line number 6001: 'oops'"),
+        ("--input json", b'{"key":"k","value":"%099d"}\n', "Line 6001 is not JSON"),
+    ],
+)
+def test_lines_are_counted_across_chunks(kcli: Kcli, options: str, line: bytes, message: str) -> None:
+    text = b"".join(line % number for number in range(6000)) + b"oops\n" + line % 0
+    _, err, code = kcli.produce(options, text)
+    assert (err[: len(message)], code) == (message, 1)
+    assert kcli.cluster.values() == [b"%099d" % number for number in range(6000)]
+
+
 def test_json_from_a_consumer_is_not_sent_as_values_by_accident(kcli: Kcli) -> None:
     fill(kcli.cluster, (b"k", b"a"), (None, None))
     printed, _, _ = kcli.consume("--from-beginning --until latest --output json")

@@ -1,10 +1,19 @@
 """Parsing lines as records, as Kafka's LineMessageReader does, and the option --offset."""
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from kcli.command_line.console_properties import PROPERTIES
 from kcli.errors import Failure, Setup
-from kcli.records.plan.console import ParsedRecord, RecordParser, StartOffset, parse_start_offset, property_warnings
+from kcli.records.plan.console import (
+    ParsedRecord,
+    RecordParser,
+    StartOffset,
+    parse_start_offset,
+    property_warnings,
+    to_chunk,
+)
 
 HEADERS = {"parse.headers": "true"}
 KEY = {"parse.key": "true"}
@@ -177,3 +186,22 @@ def test_wrong_offsets_are_refused(text: str) -> None:
         f"The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative "
         "long."
     )
+
+
+@given(
+    lines=st.lists(
+        st.lists(st.sampled_from([b"a", b"\t", b"\t", b"-"]), max_size=4).map(b"".join), min_size=1, max_size=3
+    ),
+    properties=st.sampled_from([{}, KEY, KEY | {"key.separator": "a\t"}]),
+    null=st.sampled_from([{}, {"null.marker": "-"}, {"null.marker": ""}]),
+)
+def test_lines_give_the_same_records_together_as_one_by_one(
+    lines: list[bytes], properties: dict[str, str], null: dict[str, str]
+) -> None:
+    parser = RecordParser(properties | null)
+    chunk = parser.parse_together(lines)
+    if chunk is None:
+        with pytest.raises(Failure, match="No key separator"):
+            parsed(b"\n".join(lines), properties | null)
+    else:
+        assert chunk.contents() == to_chunk(parsed(b"\n".join(lines), properties | null)).contents()

@@ -25,7 +25,7 @@ def producer(delays_ms: list[float]) -> ProducerReport:
     """Each record is acknowledged so long after it was due."""
     timeline = Timeline(PLAN)
     for index, delay_ms in enumerate(delays_ms):
-        timeline.acknowledge(index, 1, 10 * index + delay_ms)
+        timeline.acknowledge(index, [0], 10 * index + delay_ms)
     return ProducerReport(timeline, len(delays_ms), 5000)
 
 
@@ -97,8 +97,15 @@ def test_end_to_end_latencies_count_from_the_timestamps(timestamps: tuple[int, .
 
 def test_the_records_of_one_response_count_from_when_each_was_due() -> None:
     timeline = Timeline(PLAN)
-    timeline.acknowledge(98, 4, 1030)
+    timeline.acknowledge(98, range(4), 1030)
     assert [part.counts for part in timeline.latencies[:2]] == [{50_000: 1, 40_000: 1}, {30_000: 1, 20_000: 1}]
+
+
+def test_records_with_keys_are_acknowledged_with_gaps() -> None:
+    timeline = Timeline(PLAN)
+    timeline.acknowledge(90, [7, 9, 12], 1030)
+    assert [part.counts for part in timeline.latencies[:2]] == [{60_000: 1, 40_000: 1}, {10_000: 1}]
+    assert timeline.arrivals.records == 3
 
 
 def test_records_without_a_response_count_with_the_least_that_they_have_waited() -> None:
