@@ -37,7 +37,7 @@ def clean_up(
     for topic, partition_count in check_topics(cluster, topics, policy, timeout_s).items():
         offsets = _offsets_of_leaders(cluster, topic, partition_count, policy, timeout_s)
         send_waiting_command(cluster, COMMANDS[policy], {"topic": topic, "offsets": offsets}, timeout_s)
-        results |= {(topic, index): offsets[index] for index in sorted(offsets)}
+        results |= {TopicPartition(topic, index): offsets[index] for index in sorted(offsets)}
     return results
 
 

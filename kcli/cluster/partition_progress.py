@@ -15,7 +15,10 @@ def end_offsets(cluster: LocalCluster, topics: Iterable[str]) -> dict[TopicParti
     """
     replies = send_command(cluster.folders(), END_OFFSETS, {"topics": [*topics]})
     # A node that is cut off may believe that it still leads, but its leader epoch is lower.
-    return {(topic, index): end for topic, index, _, end in sorted(row for rows in replies.values() for row in rows)}
+    return {
+        TopicPartition(topic, index): end
+        for topic, index, _, end in sorted(row for rows in replies.values() for row in rows)
+    }
 
 
 def finished_offsets(
@@ -26,4 +29,8 @@ def finished_offsets(
     Clients see only a count of them. A partition is missing if no running node can tell now. Raises Failure.
     """
     replies = send_command(cluster.folders(), FINISHED_OFFSETS, {"group": group, "partitions": [*partitions]})
-    return {(topic, index): [*map(tuple, ranges)] for rows in replies.values() for topic, index, ranges in rows}
+    return {
+        TopicPartition(topic, index): [*map(tuple, ranges)]
+        for rows in replies.values()
+        for topic, index, ranges in rows
+    }

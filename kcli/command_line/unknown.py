@@ -27,9 +27,7 @@ def lines_by_reason(names: Mapping[str, Collection[str]]) -> tuple[str, ...]:
 
 def item_name(item: FailedItem) -> str:
     """The name of an item in messages, such as orders-2, broker 1, or the name of a group."""
-    if isinstance(item, tuple):
-        return f"{item[0]}-{item[1]}"
-    return f"broker {item}" if isinstance(item, int) else item
+    return f"broker {item}" if isinstance(item, int) else str(item)
 
 
 def errors_data(failed: Failed) -> list[dict[str, object]]:
@@ -38,8 +36,8 @@ def errors_data(failed: Failed) -> list[dict[str, object]]:
         {
             "broker": item if isinstance(item, int) else None,
             "group": item if isinstance(item, str) else None,
-            "topic": item[0] if isinstance(item, tuple) else None,
-            "partition": item[1] if isinstance(item, tuple) else None,
+            "topic": item.topic if isinstance(item, TopicPartition) else None,
+            "partition": item.partition if isinstance(item, TopicPartition) else None,
             "error": error.name,
             "message": error.message,
         }

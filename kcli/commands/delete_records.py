@@ -74,10 +74,10 @@ class _LogStarts(ClusterResources[TopicPartition, int]):
         return {key: error for key, error in answers.items() if isinstance(error, Refused)}
 
     def name(self, key: TopicPartition) -> str:
-        return f"the start of {key[0]}-{key[1]}"
+        return f"the start of {key}"
 
     def topic(self, key: TopicPartition) -> str:
-        return key[0]
+        return key.topic
 
 
 def check_options(given: Given) -> None:
@@ -148,7 +148,7 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
 
 
 def _consumers(admin: Admin, deletions: Sequence[RecordDeletion]) -> list[str]:
-    topics = {deletion.partition[0] for deletion in deletions if deletion.until > deletion.start}
+    topics = {deletion.partition.topic for deletion in deletions if deletion.until > deletion.start}
     return usage.consumer_lines(admin, topics) if topics else []
 
 
@@ -176,12 +176,14 @@ def _offsets_in_topic(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition
 
 def _partitions(admin: Admin, name: str, only: int | None) -> list[TopicPartition]:
     """All partitions of a topic, or only one. Raises Failure if the topic or the partition does not exist."""
-    keys = [(name, partition.id) for topic in admin.describe_topics([name]) for partition in topic.partitions]
+    keys = [
+        TopicPartition(name, partition.id) for topic in admin.describe_topics([name]) for partition in topic.partitions
+    ]
     if not keys:
         raise Failure(f"Topic '{name}' does not exist", did_you_mean(name, (row.name for row in admin.list_topics())))
     if only is not None and (name, only) not in keys:
         raise Failure(f"Topic '{name}' has no partition {only}", f"Its last partition is {len(keys) - 1}.")
-    return keys if only is None else [(name, only)]
+    return keys if only is None else [TopicPartition(name, only)]
 
 
 def _offsets_at(admin: Admin, keys: Sequence[TopicPartition], time_ms: int) -> dict[TopicPartition, int]:
@@ -193,14 +195,14 @@ def _offsets_at(admin: Admin, keys: Sequence[TopicPartition], time_ms: int) -> d
         position = positions[key]
         position = ends[key] if isinstance(position, LogPosition) and position.offset < 0 else position
         if isinstance(position, Refused):
-            raise Failure(f"The offset of {key[0]}-{key[1]} is unknown: {position.message}", "Nothing was deleted.")
+            raise Failure(f"The offset of {key} is unknown: {position.message}", "Nothing was deleted.")
         offsets[key] = position.offset
     return offsets
 
 
 def _advice(admin: Admin, failed: Mapping[TopicPartition, Refused]) -> tuple[str, ...]:
     """What to do about partitions that failed."""
-    compacted = sorted({key[0] for key, refused in failed.items() if refused.code == ErrorCode.POLICY_VIOLATION})
+    compacted = sorted({key.topic for key, refused in failed.items() if refused.code == ErrorCode.POLICY_VIOLATION})
     return (*_suggest_topics(admin, failed), *map(render.compacted_topic_error, compacted))
 
 
@@ -245,7 +247,7 @@ def _preview(
             continue
         if before > last[key]:
             failed[key] = Refused(ErrorCode.OFFSET_OUT_OF_RANGE)
-        elif key[0] in compacted:
+        elif key.topic in compacted:
             failed[key] = Refused(ErrorCode.POLICY_VIOLATION)
         else:
             possible[key] = before

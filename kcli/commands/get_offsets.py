@@ -5,6 +5,7 @@ from typing import NamedTuple
 import click
 
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
 from kcli.command_line import options, unknown
 from kcli.command_line.options import Given
@@ -95,7 +96,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
         )
     options.check_timestamp(request.time, position)
     topics = admin.describe_topics()
-    keys = [(described.name, partition.id) for described in topics for partition in described.partitions]
+    keys = [TopicPartition(described.name, partition.id) for described in topics for partition in described.partitions]
     keys = [key for key in keys if is_requested(*key)]
     if not keys:
         suggestion = did_you_mean(request.topic, [described.name for described in topics]) if request.topic else None
@@ -107,7 +108,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
     answers = admin.list_offsets(dict.fromkeys(keys, position.ms))
     failed = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
     without_record = [
-        f"{key[0]}-{key[1]}" for key, answer in answers.items() if isinstance(answer, LogPosition) and answer.offset < 0
+        str(key) for key, answer in answers.items() if isinstance(answer, LogPosition) and answer.offset < 0
     ]
     if without_record and position.ms >= 0:
         print_message(f"These partitions have no record from that time or later: {few_of(without_record)}")

@@ -11,6 +11,7 @@ import click
 
 from kcli import guard
 from kcli.client.connection import Connection, properties
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import Batch
@@ -182,7 +183,7 @@ class _ProducerRun:
         time_ms = now_ms()
         for index, record in enumerate(decoding.own_records(batch)):
             offset = batch.offset + index if batch.offset >= 0 else -1
-            self._lines.append(render.sent(time_ms, record.key, record.value, (topic, partition), offset))
+            self._lines.append(render.sent(time_ms, record.key, record.value, TopicPartition(topic, partition), offset))
         self._write_lines()
 
     def _on_failed(self, failed: FailedRecords) -> None:

@@ -271,7 +271,11 @@ class Snapshot(NamedTuple):
     @property
     def partitions(self) -> list[tuple[TopicPartition, Partition]]:
         """The partitions of all topics."""
-        return [((topic.topic.name, row.id), row) for topic in self.topics or () for row in topic.topic.partitions]
+        return [
+            (TopicPartition(topic.topic.name, row.id), row)
+            for topic in self.topics or ()
+            for row in topic.topic.partitions
+        ]
 
 
 class Finding(NamedTuple):

@@ -146,7 +146,7 @@ def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 def broker_clocks(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     """The newest timestamps that brokers have written, with the time here when they answered."""
     topics = admin.describe_topics([OFFSETS_TOPIC])
-    leaders = {(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
+    leaders = {TopicPartition(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
     partitions = [partition for partition, leader in leaders.items() if leader in snapshot.reachable]
     before_ms = options.now_ms()
     answers = admin.list_offsets(dict.fromkeys(partitions, MAX_TIMESTAMP)) if partitions else {}
@@ -164,7 +164,10 @@ def open_transactions(admin: Admin, snapshot: Snapshot, failed: Failed) -> Updat
     """The transactions that hold back committed records; others do no harm."""
     topics = admin.describe_topics() if snapshot.topics is None else [topic.topic for topic in snapshot.topics]
     partitions = [
-        (topic.name, row.id) for topic in topics for row in topic.partitions if row.leader in snapshot.reachable
+        TopicPartition(topic.name, row.id)
+        for topic in topics
+        for row in topic.partitions
+        if row.leader in snapshot.reachable
     ]
     records_held_back = _records_held_back(admin, partitions, failed) if partitions else {}
     producers = _successful(admin.describe_producers([*records_held_back]), failed) if records_held_back else {}

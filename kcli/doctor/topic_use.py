@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.model import Topic
+from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, FailedItem
 from kcli.doctor.model import TopicUse
 from kcli.errors import Refused
@@ -23,7 +23,7 @@ def topic_use(admin: Admin, topics: Sequence[Topic], since_ms: int, failed: Fail
     if group_errors:
         return ()
     partitions = {
-        topic.name: [(topic.name, partition.id) for partition in topic.partitions]
+        topic.name: [TopicPartition(topic.name, partition.id) for partition in topic.partitions]
         for topic in topics
         if not is_internal(topic.name, flagged=topic.internal)
     }

@@ -52,11 +52,11 @@ class GroupOffsets(ClusterResources[GroupPartition, Value]):
     visible_s = 1.0
 
     def name(self, key: GroupPartition) -> str:
-        group, (topic, partition) = key
-        return f"the offset of group {group} in {topic}-{partition}"
+        group, partition = key
+        return f"the offset of group {group} in {partition}"
 
     def topic(self, key: GroupPartition) -> str:
-        return key[1][0]
+        return key[1].topic
 
 
 class CommittedOffsets(GroupOffsets[CommittedOffset | None]):

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from kcli.changes.execution import Change, carry_out
 from kcli.changes.resources import TopicIds
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.command_line import confirmation, suggestions
 from kcli.command_line.confirmation import Prompt
@@ -28,7 +29,7 @@ def plan_commit(
     new: dict[GroupPartition, CommittedOffset | None] = {}
     for group, rows in resets.items():
         for row in rows:
-            partition = row.topic, row.partition
+            partition = TopicPartition(row.topic, row.partition)
             same = known.get(group, {}).get(partition)
             former[group, partition] = row.current
             new[group, partition] = same if same and same.offset == row.new_offset else CommittedOffset(row.new_offset)
@@ -39,7 +40,7 @@ def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | None) -
     """Carry out the change for these resets. Returns the committed ones, and a line for each error."""
     errors = carry_out(change, prompt)
     committed = {
-        group: [row for row in rows if errors[group, (row.topic, row.partition)] is None]
+        group: [row for row in rows if errors[group, TopicPartition(row.topic, row.partition)] is None]
         for group, rows in resets.items()
     }
     if change.resources.entry is not None and confirmation.is_interactive():

@@ -54,7 +54,7 @@ def delete_offsets(
     if dry_run:
         return dry_runs.report(
             (
-                f"delete the offset {committed[key].offset} of {name} in {key[0]}-{key[1]}"
+                f"delete the offset {committed[key].offset} of {name} in {key}"
                 for key in sorted(partitions)
                 if key in committed
             ),
@@ -72,7 +72,7 @@ def delete_offsets(
     data = {
         "action": "delete-offsets",
         "group": name,
-        "deleted": [{"topic": key[0], "partition": key[1]} for key in sorted(answers) if key not in failed],
+        "deleted": [{"topic": key.topic, "partition": key.partition} for key in sorted(answers) if key not in failed],
         "failed": [
             {"topic": topic, "partition": partition, "error": refused.name, "message": refused.message}
             for (topic, partition), refused in (

@@ -49,9 +49,9 @@ def poll(admin: Admin, names: Sequence[str], topic_matches: Callable[[str], bool
         if isinstance(answer, Refused):
             failed[name] = answer
         else:
-            committed[name] = {key: offset for key, offset in answer.items() if topic_matches(key[0])}
+            committed[name] = {key: offset for key, offset in answer.items() if topic_matches(key.topic)}
     members = [member for group in groups.values() for member in group.members]
-    assigned = {key for member in members for key in member.assignment if topic_matches(key[0])}
+    assigned = {key for member in members for key in member.assignment if topic_matches(key.topic)}
     partitions = sorted(assigned.union(*committed.values()))
     now_ms = time.monotonic_ns() // 1_000_000
     ends = offsets_at(admin, partitions, LATEST, failed)

@@ -132,7 +132,7 @@ def list_offsets(
 def existing_partitions(admin: Admin, partitions: Collection[TopicPartition], failed: Failed) -> set[TopicPartition]:
     """The partitions that exist; the others are added to `failed`."""
     topics = admin.describe_topics(sorted({topic for topic, _ in partitions})) if partitions else ()
-    existing = {(topic.name, partition.id) for topic in topics for partition in topic.partitions}
+    existing = {TopicPartition(topic.name, partition.id) for topic in topics for partition in topic.partitions}
     missing = sorted(set(partitions) - existing)
     failed.update({key: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) for key in missing})
     return set(partitions) & existing

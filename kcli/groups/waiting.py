@@ -86,7 +86,7 @@ def _subscribed_partitions(admin: Admin, state: GroupState) -> list[TopicPartiti
         from kcli_protocol.re2_patterns import Regex
 
         names.update(Regex(regex).matching(topics))
-    return [(name, index) for name in sorted(names) for index in range(len(topics[name].partitions))]
+    return [TopicPartition(name, index) for name in sorted(names) for index in range(len(topics[name].partitions))]
 
 
 class _Consumption:
@@ -104,13 +104,13 @@ class _Consumption:
         positions = self._positions(state)
         partitions = self._partitions(self._topics or state.topics | {topic for topic, _ in positions})
         # What the group writes for itself meanwhile has to be consumed, too. So these ends are read after the offsets.
-        self._read_ends([key for key in partitions if key not in self._ends or key[0] in state.repartition_topics])
+        self._read_ends([key for key in partitions if key not in self._ends or key.topic in state.repartition_topics])
         behind = [key for key in partitions if positions.get(key, 0) < self._ends[key]]
         obstacles = []
         for key, start in self._start_offsets(behind).items():
             if obstacle := self._obstacle_from(key, max(start, positions.get(key, 0))):
                 position = f"committed offset {positions[key]}" if key in positions else "no committed offset"
-                obstacles.append(f"{key[0]}-{key[1]} {obstacle} ({position}, end offset {self._ends[key]})")
+                obstacles.append(f"{key} {obstacle} ({position}, end offset {self._ends[key]})")
         if obstacles:
             members = count_of(len(state.client_ids), "member")
             raise Obstacle(f"{few_of(obstacles, '; ')}; the group is {state.state} with {members}")
@@ -137,12 +137,12 @@ class _Consumption:
         topics = self._admin.describe_topics(sorted(names)) if names else ()
         if missing := names - {topic.name for topic in topics}:
             raise Obstacle(f"there is no topic {few_of(sorted(missing))}")
-        return [(topic.name, index) for topic in topics for index in range(len(topic.partitions))]
+        return [TopicPartition(topic.name, index) for topic in topics for index in range(len(topic.partitions))]
 
     def _read_ends(self, partitions: Collection[TopicPartition]) -> None:
         ends = end_offsets(self._cluster, {topic for topic, _ in partitions}) if partitions else {}
         self._ends |= {key: ends[key] for key in partitions if key in ends}
-        if leaderless := [f"{topic}-{index}" for topic, index in partitions if (topic, index) not in ends]:
+        if leaderless := [str(key) for key in partitions if key not in ends]:
             raise Obstacle(f"no running node leads {few_of(leaderless)}")
 
     def _start_offsets(self, partitions: Collection[TopicPartition]) -> dict[TopicPartition, int]:

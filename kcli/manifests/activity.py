@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CONSUMER_PROTOCOL, DEAD, EMPTY, SHARE_TYPE, STREAMS_TYPE, Group, GroupMember
 from kcli.client.model.streams import StreamsGroup, StreamsMember
 from kcli.command_line.options import now_ms
@@ -49,7 +50,9 @@ def _uses_of_group(group: str, members: Sequence[GroupMember | StreamsMember], t
 
 def producer_uses(admin: Admin, topics: Collection[str]) -> list[Use]:
     """Those of these topics that were written to a moment ago, and the transactional ids. Raises Failure."""
-    keys = [(topic.name, row.id) for topic in admin.describe_topics([*topics]) for row in topic.partitions]
+    keys = [
+        TopicPartition(topic.name, row.id) for topic in admin.describe_topics([*topics]) for row in topic.partitions
+    ]
     positions = admin.list_offsets(dict.fromkeys(keys, now_ms() - RECENT_MINUTES * 60_000)) if keys else {}
     written = set[str]()
     for (topic, _), position in positions.items():

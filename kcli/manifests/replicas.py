@@ -30,10 +30,12 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
     factors = {change.resource.name: int(str(change.new[REPLICAS])) for change in changes}
     in_progress, current = moves_in_progress(admin), query_layout(admin, window_ms=None)
     begun = {key: tuple(b for b in move.replicas if b not in move.removing) for key, move in in_progress.items()}
-    if others := sorted(key for key, replicas in begun.items() if factors.get(key[0]) != len(replicas)):
+    if others := sorted(key for key, replicas in begun.items() if factors.get(key.topic) != len(replicas)):
         raise Failure(f"Replicas cannot change before another reassignment has ended: {partition_names(others)}")
     brokers = frozenset(current.layout.brokers)
-    placements = {key: Placement(brokers, factors[key[0]]) for key in current.layout.partitions if key[0] in factors}
+    placements = {
+        key: Placement(brokers, factors[key.topic]) for key in current.layout.partitions if key.topic in factors
+    }
     policy = standing_policy(current_connection(), current.cluster_id, current.layout)
     layout = current.layout.after(begun)._replace(policy=policy)
     moves = place_replicas(layout, {key: placements[key] for key in placements.keys() - begun})

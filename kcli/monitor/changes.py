@@ -82,11 +82,11 @@ def _groups(before: Poll, after: Poll) -> Changes:
 
 
 def _partitions_by_key(poll: Poll) -> dict[PartitionKey, Partition]:
-    return {((topic.name, row.id), topic.id): row for topic in poll.topics for row in topic.partitions}
+    return {(TopicPartition(topic.name, row.id), topic.id): row for topic in poll.topics for row in topic.partitions}
 
 
 def _partition_change(tone: str, what: str, keys: Collection[PartitionKey]) -> Changes:
-    return _change(tone, what, "Partition", [f"{topic}-{index}" for (topic, index), _ in sorted(keys)])
+    return _change(tone, what, "Partition", [str(key) for key, _ in sorted(keys)])
 
 
 def _change(tone: str, what: str, noun: str, names: Collection[str]) -> Changes:

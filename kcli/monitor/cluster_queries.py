@@ -9,7 +9,7 @@ from kcli.access import authorizer
 from kcli.access.plan import rights
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Setting
+from kcli.client.model import ConfigResource, Setting, TopicPartition
 from kcli.client.model.acls import EVERY, OPERATIONS, ResourcePattern
 from kcli.client.model.features import Feature, Features
 from kcli.client.model.quotas import CLIENT, IP, USER
@@ -72,9 +72,11 @@ class ClusterQueries:
 
         def read(admin: Admin) -> list[Row]:
             topics = admin.describe_topics([name])
-            led = [(name, row.id) for topic in topics for row in topic.partitions if row.leader is not None]
+            led = [
+                TopicPartition(name, row.id) for topic in topics for row in topic.partitions if row.leader is not None
+            ]
             answers = admin.describe_producers(led) if led else {}
-            producers = {key[1]: rows for key, rows in answers.items() if not isinstance(rows, Refused)}
+            producers = {key.partition: rows for key, rows in answers.items() if not isinstance(rows, Refused)}
             if refusals := [rows for rows in answers.values() if isinstance(rows, Refused) and not producers]:
                 raise refusals[0]
             return producer_rows(producers, admin.list_transactions({}) if any(producers.values()) else ())

@@ -95,7 +95,7 @@ def _group_values(
     for group, offsets in poll.committed.items():
         topics = {topic for topic, _ in offsets}
         members = poll.groups[group].members
-        assigned = {partition for member in members for partition in member.assignment if partition[0] in topics}
+        assigned = {partition for member in members for partition in member.assignment if partition.topic in topics}
         for partition in sorted(assigned.union(offsets)):
             number = value(poll, group, partition)
             if number is not None:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.brokers.plan.outages import LOST_VOTER_MS, late_voters
-from kcli.client.model import Broker, Partition, Quorum, Reassignment, Topic
+from kcli.client.model import Broker, Partition, Quorum, Reassignment, Topic, TopicPartition
 from kcli.client.model.groups import GroupLag
 from kcli.client.model.transactions import ActiveProducer, TransactionListing
 from kcli.command_line import unknown
@@ -203,7 +203,7 @@ def moves(poll: Poll) -> Row:
                 "replicas": move.replicas,
                 "adding": move.adding,
                 "removing": move.removing,
-                "bytes": poll.sizes.get((move.topic, move.partition)),
+                "bytes": poll.sizes.get(move.key),
                 "progress": _progress(move, poll),
             }
             for move in poll.moves[:MAX_MOVES]
@@ -214,7 +214,7 @@ def moves(poll: Poll) -> Row:
 
 def _progress(move: Reassignment, poll: Poll) -> float | None:
     """The share of the bytes that the new replicas have."""
-    key = (move.topic, move.partition)
+    key = move.key
     size, copied = poll.sizes.get(key), total(poll.copied.get((key, broker)) for broker in move.adding)
     return min(1.0, copied / (size * len(move.adding))) if size and copied is not None and move.adding else None
 
@@ -309,7 +309,7 @@ def group_details(lag: GroupLag, state: ClusterState, earlier: Sample, cluster_o
                 "instance": member.instance_id,
                 "client": member.client_id,
                 "host": member.host,
-                "partitions": [f"{topic}-{index}" for topic, index in member.assignment],
+                "partitions": [str(key) for key in member.assignment],
             }
             for member in (group.members if group else ())
         ],
@@ -328,7 +328,11 @@ def stuck_rows(
 ) -> list[Row]:
     """Those partitions of `stuck_by_group` in which this group has not moved since."""
     stuck_of_group = stuck_partitions.get(lag.group, ())
-    committed = {(row.topic, row.partition): row.committed for row in lag.partitions or ()} if stuck_of_group else {}
+    committed = (
+        {TopicPartition(row.topic, row.partition): row.committed for row in lag.partitions or ()}
+        if stuck_of_group
+        else {}
+    )
     return [
         stuck_render.data(stuck, cluster_options, sentences.count)
         for stuck in stuck_of_group
@@ -364,7 +368,7 @@ def page(rows: Iterable[Row], name_field: str, *, search: str, sort: str | None,
 
 
 def _partition(topic: str, partition: Partition, poll: Poll) -> Row:
-    key = (topic, partition.id)
+    key = TopicPartition(topic, partition.id)
     return {
         "partition": partition.id,
         "leader": partition.leader,

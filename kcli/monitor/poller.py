@@ -58,7 +58,9 @@ class Poller:
         wait_for_traffic = self._broker_metrics.request(live_brokers, started_ms)
         topics = admin.describe_topics()
         self._forget_replaced_topics(topics)
-        led = [(topic.name, row.id) for topic in topics for row in topic.partitions if row.leader is not None]
+        led = [
+            TopicPartition(topic.name, row.id) for topic in topics for row in topic.partitions if row.leader is not None
+        ]
         groups = _groups(admin, failed)
         committed = _successful(admin.list_group_offsets(list(groups)) if groups else {}, failed)
         clock_ms = _clock_ms()
@@ -199,8 +201,8 @@ def _disks(
     admin: Admin, brokers: Iterable[int], topics: Iterable[Topic], moves: Iterable[Reassignment], failed: Failed
 ) -> tuple[dict[int, tuple[Disk, ...]], dict[TopicPartition, int], dict[tuple[TopicPartition, int], int]]:
     """The disks of the brokers, the sizes of the leaders' replicas, and those of replicas that are being added."""
-    adding = {((move.topic, move.partition), broker) for move in moves for broker in move.adding}
-    leaders = {(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
+    adding = {(move.key, broker) for move in moves for broker in move.adding}
+    leaders = {TopicPartition(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
     disks, sizes, copied = {}, {}, {}
     errors: Failed = {}
     for broker in brokers:
@@ -213,7 +215,7 @@ def _disks(
             continue
         disks[broker] = tuple(map(_disk, directories))
         for replica in (replica for directory in directories for replica in directory.replicas):
-            partition = (replica.topic, replica.partition)
+            partition = TopicPartition(replica.topic, replica.partition)
             if leaders.get(partition) == broker and not replica.future:
                 sizes[partition] = replica.size
             if (partition, broker) in adding and not replica.future:

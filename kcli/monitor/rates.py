@@ -118,7 +118,7 @@ def _offsets(poll: Poll) -> lag.OffsetSnapshot:
 
 
 def _topic_rates(topic: Topic, before: Poll | None, after: Poll, cluster_traffic: TrafficRates | None) -> TopicRates:
-    partitions = [(topic.name, partition.id) for partition in topic.partitions]
+    partitions = [TopicPartition(topic.name, partition.id) for partition in topic.partitions]
     records = size = None
     if all(partition in after.ends and partition in after.starts for partition in partitions):
         records = sum(max(0, after.ends[partition] - after.starts[partition]) for partition in partitions)

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
 from kcli.client.pipeline.encoding import Headers
 from kcli.client.pipeline.network import Network
@@ -82,7 +83,7 @@ class LatencyRun:
                 wait_for_topics(connection_loop, [self._topic])
             producer = Producer(network, self._settings, failed=self._on_failed)
             fetcher = Fetcher(reader_network, self._fetch)
-            keys = [(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders]
+            keys = [TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders]
             fetcher.assign(
                 {key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()}
             )

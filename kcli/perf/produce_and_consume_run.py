@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_settings import FetchSettings, NetworkSettings, ProducerSettings
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, RecordChunk
@@ -96,7 +97,7 @@ class ProduceAndConsumeRun:
             crc32c(b"")
             producer = Producer(self._network, self._settings, failed=self._on_failed, delivered=self._on_delivered)
             fetcher = Fetcher(reader_network, self._fetch)
-            keys = [(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders]
+            keys = [TopicPartition(self._topic, index) for index in reader_network.topology.topics[self._topic].leaders]
             fetcher.assign(
                 {key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()}
             )

@@ -24,7 +24,13 @@ def text(field: bytes | None) -> str | None:
 
 
 def sent(timestamp_ms: int, key: bytes | None, value: bytes | None, place: TopicPartition, offset: int) -> bytes:
-    fields = {"key": text(key), "value": text(value), "offset": offset, "partition": place[1], "topic": place[0]}
+    fields = {
+        "key": text(key),
+        "value": text(value),
+        "offset": offset,
+        "partition": place.partition,
+        "topic": place.topic,
+    }
     return event(timestamp_ms, "producer_send_success", **fields)
 
 
@@ -46,7 +52,13 @@ def producer_total(timestamp_ms: int, sent_: int, acked: int, target: int, elaps
 
 
 def record(timestamp_ms: int, key: bytes | None, value: bytes | None, place: TopicPartition, offset: int) -> bytes:
-    fields = {"key": text(key), "value": text(value), "topic": place[0], "partition": place[1], "offset": offset}
+    fields = {
+        "key": text(key),
+        "value": text(value),
+        "topic": place.topic,
+        "partition": place.partition,
+        "offset": offset,
+    }
     return event(timestamp_ms, "record_data", **fields)
 
 

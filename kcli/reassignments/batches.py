@@ -5,7 +5,15 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
+from kcli.client.model.moves import (
+    ANY,
+    NO_CORDONS,
+    Cordons,
+    ReassignmentPlan,
+    RecordedReassignment,
+    ReplicaKey,
+    TargetReplicas,
+)
 from kcli.command_line import dry_runs, prompts, suggestions
 from kcli.command_line.confirmation import Subject, ask
 from kcli.errors import ClusterChanged, Failure, Setup
@@ -220,8 +228,8 @@ class Job:
         return [
             *(f"restore the former cordons of {change.name}" for change in restored),
             *(f"cordon {change.name}" for change in cordons.additions(self._admin, self._plan.cordons)),
-            *(f"cancel the move of {render.name(key)}" for key in sorted(self._goal.to_cancel)),
-            *(f"wait for {render.name(key)}, which is moving" for key in sorted(moving)),
+            *(f"cancel the move of {key}" for key in sorted(self._goal.to_cancel)),
+            *(f"wait for {key}, which is moving" for key in sorted(moving)),
             *render.planned_moves(targets, replicas),
             *render.planned_releases(claimed),
         ]
@@ -322,7 +330,7 @@ class Job:
         former = []
         for target in sorted(targets):
             replicas = self._goal.former[target.key]
-            paths = {broker: places.get((*target.key, broker), (ANY, 0))[0] for broker in target.directories}
+            paths = {broker: places.get(ReplicaKey(*target.key, broker), (ANY, 0))[0] for broker in target.directories}
             former.append(TargetReplicas(*target.key, replicas, tuple(paths.get(broker, ANY) for broker in replicas)))
         entry = journal.new_entry(task.action, self._cluster.id, targets, former, cluster.topic_ids)._replace(
             undoes=task.undone.id if task.undone else None,

@@ -22,7 +22,9 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     cluster, topics = admin.describe_cluster(), admin.describe_topics()
     require_replicas(topics, "nothing can be planned")
     log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
-    partitions = {(topic.name, partition.id): partition for topic in topics for partition in topic.partitions}
+    partitions = {
+        TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
+    }
     leaders = {key: partition.leader for key, partition in partitions.items()}
     answering = {key: leader for key, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
     layout = build_layout(cluster.brokers, partitions, log_dirs)
@@ -72,7 +74,7 @@ def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> d
     for broker, directories in log_dirs.items():
         for directory in directories or ():
             for stored in directory.replicas:
-                key = (stored.topic, stored.partition)
+                key = stored.key
                 if not stored.future:
                     sizes[key] = max(sizes.get(key, (False, 0)), (leaders.get(key) == broker, stored.size))
     return {key: size for key, (_, size) in sizes.items()}

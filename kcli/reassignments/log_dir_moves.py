@@ -31,7 +31,7 @@ def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
     except Refused:
         return {}
     statuses = log_dir_statuses(dict.fromkeys(future_replica_sizes(log_dirs), ANY), log_dirs)
-    return {status[:3]: status.current for status in statuses if status.current is not None}
+    return {status.replica: status.current for status in statuses if status.current is not None}
 
 
 def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int, *, is_shown: bool = True) -> None:
@@ -42,15 +42,15 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
     pending, deadline = dict(moves), time.monotonic() + timeout_ms / 1000
     while True:
         started = {}
-        for broker in sorted({key[2] for key in pending}):
-            of_broker = {key[:2]: path for key, path in pending.items() if key[2] == broker}
+        for broker in sorted({replica.broker for replica in pending}):
+            of_broker = {replica.key: path for replica, path in pending.items() if replica.broker == broker}
             for (topic, partition), refused in admin.alter_replica_log_dirs(broker, of_broker).items():
-                key = (topic, partition, broker)
+                key = ReplicaKey(topic, partition, broker)
                 if refused is None:
                     started[key] = pending[key]
                 elif refused.code != ErrorCode.REPLICA_NOT_AVAILABLE:
                     print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
-                    raise Failure(f"Failed to alter dir for {render.replica_name(key)}", refused.message)
+                    raise Failure(f"Failed to alter dir for {key}", refused.message)
         print_result(render.log_dir_moves_started(started) if is_shown else "", nl=False, text_only=True)
         pending = {key: path for key, path in pending.items() if key not in started}
         if not pending:

@@ -51,7 +51,7 @@ class Observer:
         finished       the partitions whose sizes and log directories do not matter any more
         is_suspicious  whether the last survey has found trouble, which a second one has to confirm
         """
-        moves = {(move.topic, move.partition): move for move in self._admin.list_partition_reassignments()}
+        moves = {move.key: move for move in self._admin.list_partition_reassignments()}
         alive = frozenset(broker.id for broker in self._admin.describe_cluster().brokers)
         self._rounds_to_survey -= 1
         is_survey = self._surveys and (self._rounds_to_survey <= 0 or is_suspicious or alive != self._alive)
@@ -60,7 +60,7 @@ class Observer:
         # Skipping a topic counts as success, so a single response does not decide that it is gone.
         if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
             topics += self._admin.describe_topics(missing)
-        partitions = {(topic.name, row.id): row for topic in topics for row in topic.partitions}
+        partitions = {TopicPartition(topic.name, row.id): row for topic in topics for row in topic.partitions}
         cluster = Observation(
             Controller(self._release, alive),
             partitions={key: partitions[key] for key in self._keys & partitions.keys()},
@@ -108,7 +108,7 @@ class Observer:
                 if relocating is None:
                     directories = self._log_dirs(broker, None)
                 if directories:
-                    self._relocating[broker] = {replica[:2] for replica in future_replica_sizes({broker: directories})}
+                    self._relocating[broker] = {replica.key for replica in future_replica_sizes({broker: directories})}
             log_dirs[broker] = directories
         self._rounds += 1
         return log_dirs
@@ -150,7 +150,7 @@ def _under_replicated(topics: Iterable[Topic], moves: Mapping[TopicPartition, Re
     for topic in topics:
         for partition in topic.partitions:
             if len(partition.isr) < len(partition.replicas):
-                move = moves.get((topic.name, partition.id))
+                move = moves.get(TopicPartition(topic.name, partition.id))
                 if move is None or not {*replicas_if_cancelled(move)} <= {*partition.isr}:
-                    keys.add((topic.name, partition.id))
+                    keys.add(TopicPartition(topic.name, partition.id))
     return keys

@@ -53,7 +53,7 @@ def current_replicas(plan: ReassignmentPlan, topics: Iterable[Topic]) -> dict[To
     replicas = replicas_by_partition(topics)
     missing = [key for key in sorted({target.key for target in plan.targets}) if key not in replicas]
     if missing:
-        names = few_of([f"{topic}-{partition}" for topic, partition in missing], most=MAX_NAMED)
+        names = few_of([str(key) for key in missing], most=MAX_NAMED)
         raise Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition: {names}")
     return replicas
 
@@ -105,5 +105,5 @@ def measure_copies(
 ) -> CopyProgress:
     """How much these reassignments have copied, from the log directories of the leaders and of the new replicas."""
     brokers = {broker for move in moves for broker in move.adding}
-    brokers |= {leader for move in moves if (leader := leaders.get((move.topic, move.partition))) is not None}
+    brokers |= {leader for move in moves if (leader := leaders.get(move.key)) is not None}
     return copy_progress(moves, leaders, describe_log_dirs(admin, brokers))

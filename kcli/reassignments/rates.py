@@ -73,10 +73,10 @@ def _later_samples(
 
 def _histories(admin: Admin, leaders: Mapping[TopicPartition, int], window_ms: int) -> dict[TopicPartition, LogHistory]:
     compacted, tiered = _compacted_and_tiered(admin, {topic for topic, _ in leaders})
-    starts = _positions(admin, {key: EARLIEST_LOCAL if key[0] in tiered else EARLIEST for key in leaders})
+    starts = _positions(admin, {key: EARLIEST_LOCAL if key.topic in tiered else EARLIEST for key in leaders})
     window_starts = _positions(admin, dict.fromkeys(starts, max(0, options.now_ms() - window_ms)))
     return {
-        key: LogHistory(sample, starts[key].offset, window_starts[key], key[0] in compacted)
+        key: LogHistory(sample, starts[key].offset, window_starts[key], key.topic in compacted)
         for key, sample in _samples(admin, {key: leaders[key] for key in window_starts}).items()
     }
 
@@ -102,7 +102,7 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
     for broker in sorted({leaders[key] for key in ends}):
         directories, now_ms = queries.describe_log_dirs(admin, [broker])[broker], options.now_ms()
         for stored in (stored for directory in directories or () for stored in directory.replicas):
-            key = (stored.topic, stored.partition)
+            key = stored.key
             if key in ends and leaders[key] == broker and not stored.future:
                 samples[key] = LogSample(now_ms, ends[key].offset, stored.size)
     return samples

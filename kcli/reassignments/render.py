@@ -110,12 +110,12 @@ def not_started(refused: Refusals) -> str:
 def partly_started(keys: Collection[TopicPartition], *, throttled: bool, rollback_command: str) -> str:
     """What a plan has changed although some of its partitions were refused."""
     throttles = " The throttles stay until --verify finds that nothing moves." if throttled else ""
-    shown = few_of([name(key) for key in sorted(keys)])
+    shown = few_of([str(key) for key in sorted(keys)])
     return f"The rest of the plan has started: {shown}.{throttles}\nTo take it back: {rollback_command}"
 
 
 def missing_partitions(keys: Collection[TopicPartition]) -> tuple[str, ...]:
-    return (f"These partitions of the plan do not exist: {few_of([name(key) for key in keys])}",) if keys else ()
+    return (f"These partitions of the plan do not exist: {few_of([str(key) for key in keys])}",) if keys else ()
 
 
 def cancelled(keys: Collection[TopicPartition]) -> str:
@@ -129,29 +129,26 @@ def not_cancelled(refused: Refusals) -> str:
 
 
 def _refusals(refused: Refusals) -> str:
-    return "\n".join(f"{name(key)}: {refused[key].message}" for key in sorted(refused))
+    return "\n".join(f"{key}: {refused[key].message}" for key in sorted(refused))
 
 
 def log_dir_moves_started(moves: Mapping[ReplicaKey, str]) -> str:
     """Kafka's lines end with a blank."""
     return "".join(
-        f"Successfully started moving log directory to {moves[key]} for replica {name(key[:2])} with broker {key[2]} \n"
-        for key in sorted(moves, key=_by_broker)
+        f"Successfully started moving log directory to {moves[replica]} for replica {replica.key} "
+        f"with broker {replica.broker} \n"
+        for replica in sorted(moves, key=_by_broker)
     )
 
 
 def log_dir_moves_timed_out(pending: Collection[ReplicaKey]) -> str:
-    replicas = ",".join(replica_name(key) for key in sorted(pending, key=_by_broker))
+    replicas = ",".join(str(key) for key in sorted(pending, key=_by_broker))
     return f"Timed out before log directory move{_s(pending)} could be started for: {replicas}"
 
 
 def _by_broker(key: ReplicaKey) -> tuple[int, str, int]:
     """Kafka's order of replicas."""
-    return key[2], key[0], key[1]
-
-
-def replica_name(key: ReplicaKey) -> str:
-    return f"{key[0]}-{key[1]}-{key[2]}"
+    return key.broker, key.topic, key.partition
 
 
 def verified(partitions: Iterable[MoveStatus], replicas: Iterable[DirectoryMoveStatus]) -> str:
@@ -198,7 +195,7 @@ def clearing_topics(topics: Collection[str]) -> str:
 
 def listed(moves: Iterable[Reassignment]) -> str:
     rows = [
-        f"{move.topic}-{move.partition}: replicas: {_ids(move.replicas)}."
+        f"{move.key}: replicas: {_ids(move.replicas)}."
         + (f" adding: {_ids(move.adding)}." if move.adding else "")
         + (f" removing: {_ids(move.removing)}." if move.removing else "")
         for move in sorted(moves)
@@ -266,10 +263,10 @@ def planned_moves(targets: Iterable[TargetReplicas], replicas: Mapping[TopicPart
 
 def _planned_changes(target: TargetReplicas, replicas: Replicas) -> Iterator[str]:
     if target.replicas != replicas:
-        yield f"move {name(target.key)} from {_ids(replicas)} to {_ids(target.replicas)}"
+        yield f"move {target.key} from {_ids(replicas)} to {_ids(target.replicas)}"
     for broker, path in zip(target.replicas, target.log_dirs, strict=False):
         if path != ANY:
-            yield f"put {name(target.key)} into {path} on broker {broker}"
+            yield f"put {target.key} into {path} on broker {broker}"
 
 
 def entry(recorded: RecordedReassignment) -> str:
@@ -279,9 +276,7 @@ def entry(recorded: RecordedReassignment) -> str:
 
 def entry_summary(recorded: RecordedReassignment) -> str:
     former = {target.key: target.replicas for target in recorded.former}
-    moves = [
-        f"{name(target.key)} {_ids(former.get(target.key, ()))} -> {_ids(target.replicas)}" for target in recorded.plan
-    ]
+    moves = [f"{target.key} {_ids(former.get(target.key, ()))} -> {_ids(target.replicas)}" for target in recorded.plan]
     shown = few_of(moves, "; ", MAX_SHOWN)
     return f"{len(moves)} partition(s): {shown}{_outcome(recorded)}"
 
@@ -296,12 +291,8 @@ def _outcome(recorded: RecordedReassignment) -> str:
     return f"  {action}, {recorded.outcome or 'not finished'}"
 
 
-def name(key: TopicPartition) -> str:
-    return f"{key[0]}-{key[1]}"
-
-
 def names(keys: Iterable[TopicPartition]) -> str:
-    return ",".join(map(name, sorted(keys)))
+    return ",".join(map(str, sorted(keys)))
 
 
 def _ids(brokers: Iterable[int]) -> str:
@@ -313,7 +304,7 @@ def _s(items: Collection[object]) -> str:
 
 
 def row_data(key: TopicPartition, **fields: object) -> dict[str, object]:
-    return {"topic": key[0], "partition": key[1], **fields}
+    return {"topic": key.topic, "partition": key.partition, **fields}
 
 
 def refusals_data(refused: Refusals) -> list[dict[str, object]]:
@@ -321,18 +312,20 @@ def refusals_data(refused: Refusals) -> list[dict[str, object]]:
 
 
 def log_dir_moves_data(moves: Mapping[ReplicaKey, str]) -> list[dict[str, object]]:
-    return [row_data(key[:2], broker=key[2], logDir=moves[key]) for key in sorted(moves, key=_by_broker)]
+    return [
+        row_data(replica.key, broker=replica.broker, logDir=moves[replica]) for replica in sorted(moves, key=_by_broker)
+    ]
 
 
 def status_data(status: MoveStatus) -> dict[str, object]:
     state = "in progress" if status.moving else "completed" if status.done else "different"
-    key = (status.topic, status.partition)
+    key = TopicPartition(status.topic, status.partition)
     return row_data(key, state=state, replicas=list(status.replicas), target=list(status.target))
 
 
 def log_dir_status_data(status: DirectoryMoveStatus) -> dict[str, object]:
     return row_data(
-        (status.topic, status.partition),
+        TopicPartition(status.topic, status.partition),
         broker=status.broker,
         state=status.state,
         logDir=status.current,
@@ -343,7 +336,7 @@ def log_dir_status_data(status: DirectoryMoveStatus) -> dict[str, object]:
 
 def reassignment_data(move: Reassignment) -> dict[str, object]:
     return row_data(
-        (move.topic, move.partition),
+        move.key,
         replicas=list(move.replicas),
         addingReplicas=list(move.adding),
         removingReplicas=list(move.removing),

@@ -18,7 +18,7 @@ MAX_ROWS = 20  # of a table or message with a line for each partition
 
 def names(keys: Sequence[TopicPartition]) -> str:
     """The first partitions by name, and how many more there are."""
-    return few_of([f"{topic}-{partition}" for topic, partition in keys], most=MAX_NAMED)
+    return few_of([str(key) for key in keys], most=MAX_NAMED)
 
 
 def skipped(keys: Sequence[TopicPartition]) -> tuple[str, ...]:
@@ -37,7 +37,7 @@ def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
     summary = f"{title}: {counts}, {to_copy}."
     cells = [
         (
-            f"{row.key[0]}-{row.key[1]}",
+            str(row.key),
             _ids(row.before),
             _places(row.after, row.log_dirs),
             "-" if not row.copies else "?" if row.size is None else format_size(row.copies * row.size),

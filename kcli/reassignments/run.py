@@ -146,7 +146,7 @@ class Run:
         responses = self._admin.alter_partition_reassignments(dict.fromkeys(keys)) if keys else {}
         if relocations:
             cancel_log_dir_moves(self._admin, relocations)
-        cancelled = sorted({key for key in keys if responses[key] is None} | {replica[:2] for replica in relocations})
+        cancelled = sorted({key for key in keys if responses[key] is None} | {replica.key for replica in relocations})
         self.cancelled.update(cancelled)
         if cancelled and self._watch:
             print_message(f"Cancelled the moves in progress: {render_batches.names(cancelled)}.")

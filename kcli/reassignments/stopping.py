@@ -46,10 +46,10 @@ def half_stopped_partitions(admin: Admin) -> list[TopicPartition]:
     orders = entries.orders_if_cancelled(journal.recent_entries(admin.cluster_id()))
     topics = admin.describe_topics(sorted({topic for (topic, _), _ in orders})) if orders else ()
     return [
-        (topic.name, row.id)
+        TopicPartition(topic.name, row.id)
         for topic in topics
         for row in topic.partitions
-        if orders.get(((topic.name, row.id), topic.id)) == row.replicas
+        if orders.get((TopicPartition(topic.name, row.id), topic.id)) == row.replicas
     ]
 
 
@@ -63,15 +63,15 @@ def begin_stop(
     history = journal.recent_entries(admin.cluster_id())
     if half_stopped:  # somebody else may have changed them during the prompt
         half_stopped = {*half_stopped} & {*half_stopped_partitions(admin)}
-    staying = {*(replica[:2] for replica in relocating), *half_stopped}
+    staying = {*(replica.key for replica in relocating), *half_stopped}
     names = sorted({move.topic for move in moves} | {topic for topic, _ in staying})
     topics = admin.describe_topics(names)
-    replicas = {(topic.name, row.id): row.replicas for topic in topics for row in topic.partitions}
+    replicas = {TopicPartition(topic.name, row.id): row.replicas for topic in topics for row in topic.partitions}
     present = {key: replicas[key] for key in staying if key in replicas}
-    present |= {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
+    present |= {move.key: replicas_if_cancelled(move) for move in moves}
     # A cancellation changes the order of the replicas, and with it the preferred leader.
     targets = tuple(
-        TargetReplicas(*key, order, tuple(relocating.get((*key, broker), ANY) for broker in order))
+        TargetReplicas(*key, order, tuple(relocating.get(ReplicaKey(*key, broker), ANY) for broker in order))
         for key, order in sorted(entries.former_orders(history, present).items())
     )
     observer = Observer(admin, present.keys(), surveys=False)

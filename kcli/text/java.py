@@ -7,9 +7,11 @@ output keeps it; JSON is sorted.
 import math
 import struct
 from collections.abc import Collection
+from typing import TypeVar
 
 from kcli_protocol.hashing import java_hash
 
+Partition = TypeVar("Partition", bound=tuple[str, int])  # a topic and a partition
 _BEYOND_FLOAT = 3.4028235677973366e38  # rounds to a number that is too large for a float
 
 
@@ -19,7 +21,7 @@ def hash_order(names: Collection[str]) -> list[str]:
     return sorted(sorted(names), key=lambda name: _bucket(java_hash(name), capacity))
 
 
-def partition_order(partitions: Collection[tuple[str, int]]) -> list[tuple[str, int]]:
+def partition_order(partitions: Collection[Partition]) -> list[Partition]:
     """The order of a HashSet of TopicPartitions that was filled in sorted order."""
     capacity = _capacity(16, len(partitions))
     return sorted(sorted(partitions), key=lambda key: _bucket((31 + key[1]) * 31 + java_hash(key[0]), capacity))

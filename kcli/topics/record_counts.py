@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.errors import Refused
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
@@ -13,7 +14,11 @@ def count_records_before(admin: Admin, times_ms: Mapping[str, int]) -> dict[str,
     A topic is left out if it does not exist, or if a leader does not answer.
     """
     topics = admin.describe_topics([*times_ms])
-    times = {(topic.name, partition.id): times_ms[topic.name] for topic in topics for partition in topic.partitions}
+    times = {
+        TopicPartition(topic.name, partition.id): times_ms[topic.name]
+        for topic in topics
+        for partition in topic.partitions
+    }
     starts, ends = (admin.list_offsets(dict.fromkeys(times, at)) for at in (EARLIEST, LATEST))
     positions = admin.list_offsets(times)
     counts = dict.fromkeys((topic.name for topic in topics), 0)

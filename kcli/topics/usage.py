@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TypeVar
 
 from kcli.client.admin import Admin
-from kcli.client.model import Topic
+from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE
 from kcli.client.model.offsets import LogPosition
 from kcli.client.transport import request_trace
@@ -73,12 +73,12 @@ def topics_with_keys(admin: Admin, topics: Sequence[Topic]) -> list[str]:
 
 
 def _sample_keys(admin: Admin, topics: Sequence[Topic]) -> list[str]:
-    partitions = [(topic.name, partition.id) for topic in topics for partition in topic.partitions]
+    partitions = [TopicPartition(topic.name, partition.id) for topic in topics for partition in topic.partitions]
     starts, ends = (admin.list_offsets(dict.fromkeys(partitions, place)) for place in (EARLIEST, LATEST))
     keyed = []
     for topic in topics:
         places = []
-        for key in ((topic.name, partition.id) for partition in topic.partitions):
+        for key in (TopicPartition(topic.name, partition.id) for partition in topic.partitions):
             start, end = starts[key], ends[key]
             if isinstance(start, LogPosition) and isinstance(end, LogPosition) and start.offset < end.offset:
                 # The last offset may be the marker of a transaction.

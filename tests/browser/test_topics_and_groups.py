@@ -2,6 +2,7 @@ import time
 
 from playwright.sync_api import expect
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from tests.support.clients import consume, create_topic, produce
 
@@ -31,7 +32,7 @@ def test_a_retention_needs_a_unit_and_is_previewed_in_words(editor, cluster) -> 
 
 
 def test_internal_topics_are_hidden_until_they_are_asked_for(editor, admin, topic: str) -> None:
-    admin.alter_group_offsets("hidden", {(topic, 0): CommittedOffset(0)})
+    admin.alter_group_offsets("hidden", {TopicPartition(topic, 0): CommittedOffset(0)})
     editor.go("topics")
     editor.shows(topic)
     expect(editor.main).not_to_contain_text("__consumer_offsets")
@@ -87,7 +88,7 @@ def test_a_topic_is_emptied(editor, cluster, topic: str) -> None:
 def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cluster, admin, topic: str) -> None:
     for hour in range(4):
         produce(cluster.bootstrap, topic, [b"%d" % hour], timestamp=NOON_UTC_MS + hour * HOUR_MS)
-    admin.alter_group_offsets("billing", {(topic, 0): CommittedOffset(3)})
+    admin.alter_group_offsets("billing", {TopicPartition(topic, 0): CommittedOffset(3)})
     editor.go("group", name="billing")
     editor.shows(topic)
     editor.press("Reset offsets")
@@ -106,7 +107,7 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
 
 
 def test_a_deleted_group_gets_its_offsets_back(editor, admin, topic: str) -> None:
-    admin.alter_group_offsets("retired", {(topic, 1): CommittedOffset(0)})
+    admin.alter_group_offsets("retired", {TopicPartition(topic, 1): CommittedOffset(0)})
     editor.go("group", name="retired")
     editor.shows(topic)
     editor.change("Delete group")
@@ -115,7 +116,7 @@ def test_a_deleted_group_gets_its_offsets_back(editor, admin, topic: str) -> Non
 
 
 def test_a_dialog_does_not_lead_away_from_a_view_that_was_opened_meanwhile(editor, admin, topic: str) -> None:
-    admin.alter_group_offsets("left", {(topic, 1): CommittedOffset(0)})
+    admin.alter_group_offsets("left", {TopicPartition(topic, 1): CommittedOffset(0)})
     editor.go("group", name="left")
     editor.shows(topic)
     editor.preview("Delete group")

@@ -24,6 +24,7 @@ from time import monotonic
 from kcli.client.admin import connect
 from kcli.client.admin.kafka_admin import KafkaAdmin
 from kcli.client.connection import Connection
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 from kcli.reassignments.throttles import NOWHERE, find_throttles
 from tests.chaos.campaign import TOPIC, Campaign, Plan, Report
@@ -50,7 +51,10 @@ class Moving(Campaign):
             node.properties["log.segment.delete.delay.ms"] = "1000"
 
     def _inflict(self, fault: Fault) -> None:
-        targets = {(TOPIC, index): self.rng.sample(range(BROKERS), REPLICAS) for index in range(self.plan.partitions)}
+        targets = {
+            TopicPartition(TOPIC, index): self.rng.sample(range(BROKERS), REPLICAS)
+            for index in range(self.plan.partitions)
+        }
         self.moves += self._ask(targets)
         if self.rng.random() < CANCELS:  # at once, or they would be done
             self.cancels += self._ask(dict.fromkeys(self.rng.sample(list(targets), len(targets) // 2)))

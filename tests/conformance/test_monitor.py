@@ -24,6 +24,7 @@ from playwright.sync_api import Browser, expect
 
 from kcli.client.admin import Admin, connect
 from kcli.client.connection import Connection, properties
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
@@ -176,7 +177,7 @@ def test_a_form_that_stops_arriving_is_no_error(monitor: str) -> None:
 
 
 def test_offsets_are_reset_when_somebody_has_seen_what_that_skips(editor: MonitorPage, admin: Admin) -> None:
-    admin.alter_group_offsets("idle", {("orders", 0): CommittedOffset(0)})
+    admin.alter_group_offsets("idle", {TopicPartition("orders", 0): CommittedOffset(0)})
     editor.go("group", name="idle")
     editor.shows("Empty")
     expect(editor.preview("Reset offsets", {"the end": True})).to_contain_text("orders-0: 0 -> 1, skips 1 record")
@@ -205,7 +206,7 @@ def test_a_script_resets_offsets_with_requests_that_have_no_body(monitor: str, a
     def running() -> dict:
         return json.loads(response_text(monitor, "running"))
 
-    admin.alter_group_offsets("scripted", {("orders", 0): CommittedOffset(0)})
+    admin.alter_group_offsets("scripted", {TopicPartition("orders", 0): CommittedOffset(0)})
     post("run?order=reset&group=scripted&to=end")
     until(lambda: running()["asks"], WAIT_S, "the question")
     assert "orders-0: 0 -> 1" in running()["output"]

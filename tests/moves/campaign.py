@@ -7,6 +7,7 @@ apart from moves for which there is no room, and have the throttles that it had 
 from collections import Counter
 from random import Random
 
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure, Refused, Unreachable
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
@@ -233,7 +234,9 @@ class Campaign:
         if actor.rejection:
             return
         goal = actor.original if actor.is_rolling_back else actor.targets
-        reasons = {(row["topic"], row["partition"]): row["message"] for row in actor.report.data["failed"]}
+        reasons = {
+            TopicPartition(row["topic"], row["partition"]): row["message"] for row in actor.report.data["failed"]
+        }
         assert all(reason.startswith(NO_ROOM) for reason in reasons.values()), reasons
         assert not reasons or self._may_lack_room(actor), f"a safe order was accepted, and not completed: {reasons}"
         for key in keys:

@@ -1,5 +1,6 @@
 """Clusters with unequal, nearly full disks, and plans that do not care about the way, like those of Kafka's tool."""
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADERS, Disk, ModelCluster, ModelPartition
 
@@ -33,7 +34,7 @@ def new_partitions(rng, cluster, topic, count, *, has_writes):
     factor = rng.randint(1, min(3, len(cluster.disks) - 1))
     return [
         ModelPartition(
-            (topic, index),
+            TopicPartition(topic, index),
             tuple(rng.sample(sorted(cluster.disks), factor)),
             size=rng.choice([0, 1, 20, 50, 100, 300]) * MB,
             write_rate=rng.choice([0] * 8 + [2_000, 20_000]) if has_writes else 0,

@@ -1,5 +1,6 @@
 """Small clusters for tests that tell one story."""
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.plan.next_batch import Pace
@@ -27,7 +28,10 @@ class Story:
             self.requests.append((name, *arguments))
 
     def topic(self, name, *replicas, megabytes=100, write_rate=0):
-        rows = [ModelPartition((name, index), row, megabytes * MB, write_rate) for index, row in enumerate(replicas)]
+        rows = [
+            ModelPartition(TopicPartition(name, index), row, megabytes * MB, write_rate)
+            for index, row in enumerate(replicas)
+        ]
         self.cluster.create_topic(name, rows)
 
     def replicas(self, topic):

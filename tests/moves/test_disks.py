@@ -2,6 +2,7 @@
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure, Refused
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import Disk
@@ -39,7 +40,7 @@ def test_the_copies_of_another_operator_count_with_their_full_size(story):
 
 def test_records_produced_during_a_throttled_move_need_disk_space(story):
     story.topic("t", (0,), megabytes=800, write_rate=MB)
-    story.ann.apply(plan(t=[(1,)]), options(10), write_rates={("t", 0): MB})
+    story.ann.apply(plan(t=[(1,)]), options(10), write_rates={TopicPartition("t", 0): MB})
     story.play(5, story.ann)
     assert story.sent("alter_partition_reassignments") == []
 
@@ -60,7 +61,7 @@ def test_a_new_replica_is_created_in_a_directory_with_room(story):
     story.topic("t", (0,))
     story.ann.apply(plan(t=[(1,)]))
     story.play(1, story.ann)
-    assert story.cluster.partition(("t", 0)).logs[1].disk.path == "/b"
+    assert story.cluster.partition(TopicPartition("t", 0)).logs[1].disk.path == "/b"
 
 
 def test_a_resumed_run_keeps_the_limit_of_its_first_attempt(story):

@@ -21,6 +21,7 @@ from urllib.request import urlopen
 
 from kcli.client.admin import connect
 from kcli.client.connection import Connection, properties
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.monitor import samples
 from kcli.monitor.doctor_loop import DoctorLoop
@@ -49,7 +50,7 @@ def fill(bootstrap: str) -> None:
         create_topic(bootstrap, f"topic-{number}", PARTITIONS, 3)
     with connect(Connection(properties.parse_addresses(bootstrap), {})) as admin:
         for number in range(TOPICS):
-            offsets = {(f"topic-{number}", index): CommittedOffset(0) for index in range(PARTITIONS)}
+            offsets = {TopicPartition(f"topic-{number}", index): CommittedOffset(0) for index in range(PARTITIONS)}
             refused = [no for no in admin.alter_group_offsets(f"group-{number}", offsets).values() if no]
             assert not refused, refused
 

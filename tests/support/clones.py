@@ -10,7 +10,7 @@ import confluent_kafka
 from kcli.client import admin as admin_client
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection, properties
-from kcli.client.model import NewTopic
+from kcli.client.model import NewTopic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli_protocol.records import batch, body
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -53,7 +53,7 @@ class RandomTopics:
 
     @property
     def keys(self) -> list[Key]:
-        return [(name, index) for name, count in self.partitions.items() for index in range(count)]
+        return [TopicPartition(name, index) for name, count in self.partitions.items() for index in range(count)]
 
     @property
     def options(self) -> list[str]:
@@ -123,7 +123,7 @@ class RandomTopics:
         for _ in range(3):
             self._produce(producer, name, 30)
         self._clock_ms += 2 * DAY_MS
-        keys = [(name, index) for index in range(self.partitions[name])]
+        keys = [TopicPartition(name, index) for index in range(self.partitions[name])]
         for _, index in keys:
             producer.produce(name, b"", b"next segment", index, timestamp=self._clock_ms)
         assert producer.flush(WAIT_S) == 0

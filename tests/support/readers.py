@@ -14,7 +14,7 @@ from kcli.client.pipeline.network import Network
 from tests.support.log_broker import LogCluster
 
 QUICK = {"retry.backoff.ms": "1", "retry.backoff.max.ms": "5", "reconnect.backoff.ms": "1", "fetch.max.wait.ms": "1"}
-T0: TopicPartition = ("t", 0)
+T0 = TopicPartition("t", 0)
 
 
 def batch(values: list[bytes], start_ms: int = 1000) -> bytes:

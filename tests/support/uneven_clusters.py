@@ -37,7 +37,10 @@ def uneven_cluster(
         rate = 0 if random.random() < 0.3 else 10 ** random.uniform(3, 5.3)
         retention_seconds = 10 ** random.uniform(3.5, 5)
         for partition in range(min(round(2 ** random.uniform(0, 5.5)), partitions - len(replicas))):
-            key, weight = (topic, partition), random.uniform(0.9, 1.1) * (3 if random.random() < 0.02 else 1)
+            key, weight = (
+                TopicPartition(topic, partition),
+                random.uniform(0.9, 1.1) * (3 if random.random() < 0.02 else 1),
+            )
             in_turn = [(first_broker + partition + step) % used_brokers for step in range(factor)]
             replicas[key] = tuple(
                 random.sample(range(used_brokers), factor) if random.random() < misplaced else in_turn

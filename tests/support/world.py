@@ -56,9 +56,11 @@ from kcli.client.model import (
     SettingChange,
     Topic,
     TopicListing,
+    TopicPartition,
 )
 from kcli.client.model.acls import ALLOW_IF_NO_ACL, SUPER_USERS
 from kcli.client.model.features import Features
+from kcli.client.model.moves import ReplicaKey
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 from kcli_server.model.settings.topic import TOPIC
@@ -433,7 +435,7 @@ class Script(
     def _move(self, name: str, index: str, *words: str) -> None:
         adding, removing = (tuple(int(w[1:]) for w in words if w[0] == sign) for sign in "+-")
         replicas = self.world.topics[name].partitions[int(index)].replicas
-        self.world.moves[name, int(index)] = Reassignment(name, int(index), replicas, adding, removing)
+        self.world.moves[TopicPartition(name, int(index))] = Reassignment(name, int(index), replicas, adding, removing)
 
     def _finish(self, *words: str) -> None:
         for key in [(words[0], int(words[1]))] if words else list(self.world.moves):
@@ -455,10 +457,10 @@ class Script(
         self.world.offline.add(path)
 
     def _place(self, name: str, index: str, broker: str, path: str) -> None:
-        self.world.places[name, int(index), int(broker)] = path
+        self.world.places[ReplicaKey(name, int(index), int(broker))] = path
 
     def _future(self, name: str, index: str, broker: str, path: str) -> None:
-        self.world.futures[name, int(index), int(broker)] = path
+        self.world.futures[ReplicaKey(name, int(index), int(broker))] = path
 
     def _file(self, name: str, text: str) -> None:
         (self._home / name).write_text(text.replace("\\n", "\n"))

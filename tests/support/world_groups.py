@@ -188,7 +188,9 @@ class GroupsWorld:
         if missing is not None:
             missing.update({broker: Refused(NO_ANSWER) for broker in self.mute})
             rows = self.topics[kept_in].partitions if kept_in in self.topics else ()
-            missing.update({(kept_in, row.id): Refused(LEADER_NOT_AVAILABLE) for row in rows if row.leader is None})
+            missing.update(
+                {TopicPartition(kept_in, row.id): Refused(LEADER_NOT_AVAILABLE) for row in rows if row.leader is None}
+            )
 
     def _group(self, name: str) -> Group | Refused:
         if name in self.away:
@@ -224,7 +226,7 @@ class GroupsScript:
     world: GroupsWorld
 
     def _log(self, topic: str, index: str, start: str, end: str, first_ms: str = "0", step_ms: str = "0") -> None:
-        self.world.logs[topic, int(index)] = Log(*map(int, (start, end, first_ms, step_ms)))
+        self.world.logs[TopicPartition(topic, int(index))] = Log(*map(int, (start, end, first_ms, step_ms)))
 
     def _group(self, name: str, type_: str, protocol: str, state: str, assignor: str = "") -> None:
         self.world.groups[name] = GroupListing(name, type_, "" if protocol == "-" else protocol, state)
@@ -232,7 +234,7 @@ class GroupsScript:
 
     def _member(self, group: str, name: str, assigned: str, instance: str | None = None) -> None:
         topics = [] if assigned == "-" else [text.split(":") for text in assigned.split(";")]
-        rows = tuple((topic, int(index)) for topic, indexes in topics for index in indexes.split(","))
+        rows = tuple(TopicPartition(topic, int(index)) for topic, indexes in topics for index in indexes.split(","))
         modern = self.world.groups[group].type == CONSUMER_TYPE
         details = (EPOCH, rows, True) if modern else (None, (), None)
         member = GroupMember(name, instance, f"app-{name}", "/127.0.0.1", rows, *details)
@@ -245,4 +247,6 @@ class GroupsScript:
         self.world.now_ms = int(ms)
 
     def _commit(self, group: str, topic: str, index: str, offset: str, epoch: str = "-1") -> None:
-        self.world.committed.setdefault(group, {})[topic, int(index)] = CommittedOffset(int(offset), int(epoch), "note")
+        self.world.committed.setdefault(group, {})[TopicPartition(topic, int(index))] = CommittedOffset(
+            int(offset), int(epoch), "note"
+        )

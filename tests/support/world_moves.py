@@ -48,7 +48,9 @@ class Moving:
         self, kind: str, partitions: Collection[tuple[str, int]] | None
     ) -> Mapping[tuple[str, int], Refused | None]:
         self._called("elect_leaders")
-        everything = [(name, index) for name, topic in self.topics.items() for index in range(len(topic.partitions))]
+        everything = [
+            TopicPartition(name, index) for name, topic in self.topics.items() for index in range(len(topic.partitions))
+        ]
         answers = {
             partition: self._elected(kind, *partition)
             for partition in (everything if partitions is None else partitions)

@@ -87,10 +87,10 @@ class SharesScript:
 
     def _reader(self, group: str, name: str, assigned: str) -> None:
         topics = [] if assigned == "-" else [text.split(":") for text in assigned.split(";")]
-        rows = tuple((topic, int(index)) for topic, indexes in topics for index in indexes.split(","))
+        rows = tuple(TopicPartition(topic, int(index)) for topic, indexes in topics for index in indexes.split(","))
         member = GroupMember(name, None, f"app-{name}", "/127.0.0.1", rows, EPOCH)
         self.world.members.setdefault(group, []).append(member)
 
     def _begin(self, group: str, topic: str, index: str, offset: str, lag: str = "-") -> None:
         start = None if offset == "-" else ShareStart(int(offset), 0, None if lag == "-" else int(lag))
-        self.world.begins.setdefault(group, {})[topic, int(index)] = start
+        self.world.begins.setdefault(group, {})[TopicPartition(topic, int(index))] = start

@@ -86,7 +86,8 @@ class TransactionsScript:
 
     def _txn(self, name: str, state: str, producer: str, start: str, named: str = "") -> None:
         rows = tuple(
-            (topic, int(index)) for topic, _, index in (name.rpartition("-") for name in named.split(",") if name)
+            TopicPartition(topic, int(index))
+            for topic, _, index in (name.rpartition("-") for name in named.split(",") if name)
         )
         started = None if start == "-" else int(start)
         self.world.transactions[name] = Transaction(name, 1, int(producer), 0, state, TIMEOUT_MS, started, rows)
@@ -95,4 +96,4 @@ class TransactionsScript:
         producer, epoch, coordinator, last_ms = map(int, numbers[:4])
         start = None if numbers[4] == "-" else int(numbers[4])
         active = ActiveProducer(producer, epoch, coordinator, 3, last_ms, start)
-        self.world.producers.setdefault((topic, int(index)), []).append(active)
+        self.world.producers.setdefault(TopicPartition(topic, int(index)), []).append(active)

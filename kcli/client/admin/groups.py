@@ -119,7 +119,7 @@ def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartit
     )
 
     def row(name: str, index: int) -> OffsetCommitRequestPartition:
-        offset = offsets[name, index]
+        offset = offsets[TopicPartition(name, index)]
         return OffsetCommitRequestPartition(index, offset.offset, offset.leader_epoch, offset.metadata)
 
     def send(broker: int, partitions_to_commit: list[TopicPartition]) -> Answers | Refused:
@@ -130,7 +130,7 @@ def alter_group_offsets(kafka: Routing, group: str, offsets: Mapping[TopicPartit
         return _common_error(_by_partition(kafka.change_at(broker, OffsetCommitRequest(group, topics=topics))))
 
     def size(partition: TopicPartition) -> int:
-        return RECORD_BYTES + len(group) + len(partition[0]) + len(offsets[partition].metadata)
+        return RECORD_BYTES + len(group) + len(partition.topic) + len(offsets[partition].metadata)
 
     return _of_group(kafka, group, chunks(offsets, MAX_BATCH_BYTES, size), send)
 
@@ -151,7 +151,7 @@ def delete_group_offsets(kafka: Routing, group: str, partitions: Collection[Topi
         return response_values.error_of(response) or _by_partition(response)
 
     def size(partition: TopicPartition) -> int:
-        return RECORD_BYTES + len(group) + len(partition[0])
+        return RECORD_BYTES + len(group) + len(partition.topic)
 
     return _of_group(kafka, group, chunks(partitions, MAX_BATCH_BYTES, size), send)
 
@@ -276,7 +276,11 @@ def _classic_group(row: Any, coordinator: Broker) -> Group | Refused:
 def read_assignment(assignment: Any) -> tuple[TopicPartition, ...]:
     """The partitions in an assignment that the coordinator has made."""
     return tuple(
-        sorted((topic.topic_name, index) for topic in assignment.topic_partitions for index in topic.partitions)
+        sorted(
+            TopicPartition(topic.topic_name, index)
+            for topic in assignment.topic_partitions
+            for index in topic.partitions
+        )
     )
 
 
@@ -288,7 +292,7 @@ def read_classic_assignment(data: bytes) -> tuple[TopicPartition, ...]:
         topics = read_assignment(data).assigned_partitions
     except Rejected:
         return ()
-    return tuple(sorted((topic.topic, index) for topic in topics for index in topic.partitions))
+    return tuple(sorted(TopicPartition(topic.topic, index) for topic in topics for index in topic.partitions))
 
 
 def _classic_subscription(data: bytes) -> tuple[str, ...]:
@@ -304,7 +308,7 @@ def _classic_subscription(data: bytes) -> tuple[str, ...]:
 def _offsets(topics: Iterable[Any]) -> dict[TopicPartition, CommittedOffset]:
     """The committed offsets. Partitions with an error or without an offset are left out."""
     return {
-        (topic.name, row.partition_index): CommittedOffset(
+        TopicPartition(topic.name, row.partition_index): CommittedOffset(
             row.committed_offset, row.committed_leader_epoch, row.metadata or ""
         )
         for topic in topics
@@ -315,7 +319,7 @@ def _offsets(topics: Iterable[Any]) -> dict[TopicPartition, CommittedOffset]:
 
 def _by_partition(response: Any) -> Answers:
     return {
-        (topic.name, row.partition_index): response_values.error_of(row)
+        TopicPartition(topic.name, row.partition_index): response_values.error_of(row)
         for topic in response.topics
         for row in topic.partitions
     }

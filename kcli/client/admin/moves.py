@@ -27,7 +27,7 @@ def elect_leaders(
         # This error is in a partition's row, but it concerns the whole request.
         if any(row.error_code == ErrorCode.NOT_CONTROLLER for _, row in rows):
             raise Refused(ErrorCode.NOT_CONTROLLER)
-        return {(name, row.partition_id): response_values.error_of(row) for name, row in rows}
+        return {TopicPartition(name, row.partition_id): response_values.error_of(row) for name, row in rows}
 
     def send(broker: int, partitions_to_elect: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
         return send_election(
@@ -48,7 +48,7 @@ def elect_leaders(
 
 def _partitions_to_elect(kafka: Routing, kind: str) -> list[TopicPartition]:
     return [
-        (topic.name, partition.id)
+        TopicPartition(topic.name, partition.id)
         for topic in describe_topics(kafka)
         for partition in topic.partitions
         if partition.leader is None or (kind == "PREFERRED" and partition.leader != partition.replicas[0])
@@ -94,7 +94,9 @@ def alter_partition_reassignments(
 
     def send(broker: int, partitions: list[TopicPartition]) -> Mapping[TopicPartition, Refused | None]:
         topics = [
-            ReassignableTopic(name, [ReassignablePartition(index, targets[name, index]) for index in rows])
+            ReassignableTopic(
+                name, [ReassignablePartition(index, targets[TopicPartition(name, index)]) for index in rows]
+            )
             for name, rows in partitions_by_topic(partitions).items()
         ]
         # Version 0 always allows another factor.
@@ -102,14 +104,14 @@ def alter_partition_reassignments(
         response: AlterPartitionReassignmentsResponse = kafka.change_at(broker, request)
         response_values.raise_error(response)
         return {
-            (topic.name, row.partition_index): response_values.error_of(row)
+            TopicPartition(topic.name, row.partition_index): response_values.error_of(row)
             for topic in response.responses
             for row in topic.partitions
         }
 
     def find_results(partitions: list[TopicPartition]) -> dict[TopicPartition, None]:
         """The moves that are already cancelled: the broker would refuse to cancel them again."""
-        moving = {(reassignment.topic, reassignment.partition) for reassignment in list_partition_reassignments(kafka)}
+        moving = {reassignment.key for reassignment in list_partition_reassignments(kafka)}
         return {key: None for key in partitions if targets[key] is None and key not in moving}
 
     return kafka.at_controller(targets, send, find_results=find_results)
@@ -181,7 +183,7 @@ def alter_replica_log_dirs(
         ]
         response: AlterReplicaLogDirsResponse = kafka.change_at(broker, AlterReplicaLogDirsRequest(directories))
         errors |= {
-            (topic.topic_name, row.partition_index): response_values.error_of(row)
+            TopicPartition(topic.topic_name, row.partition_index): response_values.error_of(row)
             for topic in response.results
             for row in topic.partitions
         }

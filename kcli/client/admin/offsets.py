@@ -57,13 +57,15 @@ def list_offsets(
         if not supported:
             return positions
         topics = [
-            ListOffsetsTopic(name, [ListOffsetsPartition(index, timestamp=times[name, index]) for index in rows])
+            ListOffsetsTopic(
+                name, [ListOffsetsPartition(index, timestamp=times[TopicPartition(name, index)]) for index in rows]
+            )
             for name, rows in partitions_by_topic(supported).items()
         ]
         request = ListOffsetsRequest(CONSUMER, int(committed_only), topics, kafka.request_ms)
         response: ListOffsetsResponse = kafka.request_from(broker, request)
         positions |= {
-            (topic.name, row.partition_index): response_values.error_of(row)
+            TopicPartition(topic.name, row.partition_index): response_values.error_of(row)
             or LogPosition(row.offset, row.timestamp, row.leader_epoch)
             for topic in response.topics
             for row in topic.partitions
@@ -106,12 +108,14 @@ def delete_records(kafka: Routing, offsets: Mapping[TopicPartition, int]) -> Map
 
     def send(broker: int, partitions: list[TopicPartition]) -> dict[TopicPartition, int | Refused]:
         topics = [
-            DeleteRecordsTopic(name, [DeleteRecordsPartition(index, before[name, index]) for index in rows])
+            DeleteRecordsTopic(
+                name, [DeleteRecordsPartition(index, before[TopicPartition(name, index)]) for index in rows]
+            )
             for name, rows in partitions_by_topic(partitions).items()
         ]
         response: DeleteRecordsResponse = kafka.change_at(broker, DeleteRecordsRequest(topics, kafka.request_ms))
         return {
-            (topic.name, row.partition_index): response_values.error_of(row) or row.low_watermark
+            TopicPartition(topic.name, row.partition_index): response_values.error_of(row) or row.low_watermark
             for topic in response.topics
             for row in topic.partitions
         }
@@ -193,7 +197,9 @@ def _fetched(
                 FetchTopic(
                     topic=name,
                     partitions=[
-                        FetchPartition(index, fetch_offset=offsets[name, index], partition_max_bytes=most_bytes)
+                        FetchPartition(
+                            index, fetch_offset=offsets[TopicPartition(name, index)], partition_max_bytes=most_bytes
+                        )
                         for index in rows
                     ],
                 )
@@ -205,7 +211,7 @@ def _fetched(
     answers: list[FetchResponse] = kafka.request_all_from(broker, requests)
     return [
         {
-            (topic.topic, row.partition_index): response_values.error_of(row) or _copy(row)
+            TopicPartition(topic.topic, row.partition_index): response_values.error_of(row) or _copy(row)
             for topic in response.responses
             for row in topic.partitions
         }

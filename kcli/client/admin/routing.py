@@ -239,7 +239,10 @@ class Routing(RetryingRequests):
             missing.update({broker: response for broker, response in results.items() if isinstance(response, Refused)})
             no_leader = Refused(ErrorCode.LEADER_NOT_AVAILABLE)
             missing.update(
-                {(COORDINATOR_TOPICS[kind], partition): no_leader for partition in self._leaderless_partitions(kind)}
+                {
+                    TopicPartition(COORDINATOR_TOPICS[kind], partition): no_leader
+                    for partition in self._leaderless_partitions(kind)
+                }
             )
         return {broker: response for broker, response in results.items() if not isinstance(response, Refused)}
 
@@ -286,17 +289,17 @@ class Routing(RetryingRequests):
                 for row in topic.partitions:
                     has_leader = row.leader_id >= 0 and row.leader_id in self._broker_addresses
                     leader = row.leader_id if has_leader else Refused(ErrorCode.LEADER_NOT_AVAILABLE)
-                    leaders[topic.name or "", row.partition_index] = leader
+                    leaders[TopicPartition(topic.name or "", row.partition_index)] = leader
                     if (
                         not has_leader
                         and metadata.brokers
                         and row.replica_nodes
                         and {*row.replica_nodes} == {*row.offline_replicas}
                     ):
-                        unrecoverable.add((topic.name or "", row.partition_index))
+                        unrecoverable.add(TopicPartition(topic.name or "", row.partition_index))
         self._given_up |= unrecoverable
         unknown = Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-        return {key: topic_errors.get(key[0]) or leaders.get(key, unknown) for key in requested}
+        return {key: topic_errors.get(key.topic) or leaders.get(key, unknown) for key in requested}
 
     def _leaderless_partitions(self, kind: int) -> list[int]:
         """The partitions of the coordinators' topic that have no leader, if this user may see them."""

@@ -59,7 +59,8 @@ def alter_share_group_offsets(
 
     topics = [
         AlterShareGroupOffsetsRequestTopic(
-            name, [AlterShareGroupOffsetsRequestPartition(index, offsets[name, index]) for index in rows]
+            name,
+            [AlterShareGroupOffsetsRequestPartition(index, offsets[TopicPartition(name, index)]) for index in rows],
         )
         for name, rows in partitions_by_topic(offsets).items()
     ]
@@ -67,7 +68,7 @@ def alter_share_group_offsets(
     def send(broker: int, group_ids: list[str]) -> dict[str, dict[TopicPartition, Refused | None] | Refused]:
         response: AlterShareGroupOffsetsResponse = kafka.change_at(broker, AlterShareGroupOffsetsRequest(group, topics))
         rows = {
-            (topic.topic_name, row.partition_index): error_of(row)
+            TopicPartition(topic.topic_name, row.partition_index): error_of(row)
             for topic in response.responses
             for row in topic.partitions
         }
@@ -123,7 +124,7 @@ def _group(row: Any, place: Broker) -> Group:
 
 def _starts(row: Any) -> Starts:
     return {
-        (topic.topic_name, partition.partition_index): _start(partition)
+        TopicPartition(topic.topic_name, partition.partition_index): _start(partition)
         for topic in row.topics
         for partition in topic.partitions
     }

@@ -73,7 +73,8 @@ def describe_producers(
         )
         response: DescribeProducersResponse = kafka.request_from(node, request)
         return {
-            (topic.name, row.partition_index): error_of(row) or tuple(sorted(map(_producer, row.active_producers)))
+            TopicPartition(topic.name, row.partition_index): error_of(row)
+            or tuple(sorted(map(_producer, row.active_producers)))
             for topic in response.topics
             for row in topic.partitions
         }
@@ -91,7 +92,7 @@ def abort_transaction(
         WriteTxnMarkersResponse,
     )
 
-    topic = WritableTxnMarkerTopic(partition[0], [partition[1]])
+    topic = WritableTxnMarkerTopic(partition.topic, [partition.partition])
     marker = WritableTxnMarker(producer_id, producer_epoch, False, [topic], coordinator_epoch)
 
     def send(broker: int, keys: list[TopicPartition]) -> dict[TopicPartition, Refused | None]:
@@ -118,7 +119,7 @@ def fence_producers(kafka: Routing, transactional_id: str) -> None:
 
 
 def _transaction(row: Any, broker: int) -> Transaction:
-    partitions = tuple(sorted((topic.topic, index) for topic in row.topics for index in topic.partitions))
+    partitions = tuple(sorted(TopicPartition(topic.topic, index) for topic in row.topics for index in topic.partitions))
     start = row.transaction_start_time_ms
     return Transaction(
         row.transactional_id,

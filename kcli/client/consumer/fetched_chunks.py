@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.visible_batches import VisibleBatches
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli_protocol.records import fast_reader
 from kcli_protocol.records.batch import (
@@ -62,6 +63,10 @@ class FetchedChunk:
         self.attributes = attributes
         self.batch_data: list[memoryview] = []  # each batch as it is in the log
         self.stored_count = 0  # of all records in these batches, including those outside of `start` and `end`
+
+    @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
 
     @property
     def has_append_time(self) -> bool:

@@ -43,7 +43,7 @@ class OffsetOutOfRange(Failure):
     """A partition does not have the offset that was requested, and auto.offset.reset is none."""
 
     def __init__(self, key: TopicPartition, offset: int) -> None:
-        super().__init__(f"Offset {offset} of {key[0]}-{key[1]} is out of range, and auto.offset.reset is none")
+        super().__init__(f"Offset {offset} of {key} is out of range, and auto.offset.reset is none")
         self.key, self.offset = key, offset
 
 
@@ -182,8 +182,8 @@ class Fetcher:
         while lookup.missing:
             now_ms = self._network.now_ms()
             if now_ms >= deadline_ms:
-                topic, partition = min(lookup.missing)
-                raise Failure(f"The offsets of {topic}-{partition} could not be looked up within {timeout_ms:g} ms.")
+                key = min(lookup.missing)
+                raise Failure(f"The offsets of {key} could not be looked up within {timeout_ms:g} ms.")
             self._network.poll(min(deadline_ms - now_ms, lookup.request_missing()))
         return lookup.found
 
@@ -322,7 +322,7 @@ class Fetcher:
                 self._back_off(state)
             elif state.next_fetch < 0:
                 unknown[key] = state.next_fetch
-            elif not state.is_valid_for(topic := topology.topics[key[0]].topic, leader.epoch):
+            elif not state.is_valid_for(topic := topology.topics[key.topic].topic, leader.epoch):
                 unconfirmed.append(state)
             else:
                 node = (
@@ -332,7 +332,7 @@ class Fetcher:
                 )
                 if node not in self._nodes_in_flight and node not in self._nodes_with_data:
                     positions = positions_by_node.setdefault(node, {}).setdefault(topic, [])
-                    positions.append(FetchPosition(key[1], leader.epoch, state.next_fetch))
+                    positions.append(FetchPosition(key.partition, leader.epoch, state.next_fetch))
         for node, topics in positions_by_node.items():
             self._send_fetch(node, topics, now_ms)
         if unknown:
@@ -386,7 +386,7 @@ class Fetcher:
             self._back_off(state)
             return
         where = "its first offset" if start == EARLIEST else f"offset {start}"
-        self._network.notice(f"{reason.message} Reading of {state.key[0]}-{state.key[1]} continues at {where}.")
+        self._network.notice(f"{reason.message} Reading of {state.key} continues at {where}.")
         self.assign({state.key: start})
 
     def _node_to_fetch_from(self, state: _PartitionState, leader: int, now_ms: float) -> int:
@@ -435,7 +435,9 @@ class Fetcher:
         max_version = TOPIC_IDS - 1 if any(topic.id == ZERO_UUID for topic in topics) else None
         settings, names = self._settings, {topic.id: topic.name for topic in topics}
         requested = {
-            (topic.name, position.partition): position for topic, positions in topics.items() for position in positions
+            TopicPartition(topic.name, position.partition): position
+            for topic, positions in topics.items()
+            for position in positions
         }
         # With the rack, the leader would name the unreachable replica again and again.
         replica_is_unreachable = settings.rack and any(
@@ -473,7 +475,7 @@ class Fetcher:
         """Keep the data of a response, and move on to the next offsets to request."""
         with_data = []
         for data in rows:
-            key = data.topic, data.partition
+            key = TopicPartition(data.topic, data.partition)
             state, request = self._partitions.get(key), requested.get(key)
             if state is None or request is None or state.next_fetch != request.offset:
                 continue  # dropped, or assigned again, since the request
@@ -519,9 +521,8 @@ class Fetcher:
         self._back_off(state)
 
     def _on_error(self, state: _PartitionState, error: int) -> None:
-        topic, partition = state.key
         if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._settings.reset in RESETS:
-            message = f"Offset {state.next_fetch} of {topic}-{partition} is out of range"
+            message = f"Offset {state.next_fetch} of {state.key} is out of range"
             start = (
                 "start of the duration" if self._settings.reset == "by_duration" else f"{self._settings.reset} offset"
             )
@@ -536,6 +537,6 @@ class Fetcher:
             if error in STALE_METADATA:
                 self._network.refresh_metadata()
             elif state.reported_error != error:
-                self._network.notice(f"{topic}-{partition} cannot be read: {error_message(error)} Trying again")
+                self._network.notice(f"{state.key} cannot be read: {error_message(error)} Trying again")
                 state.reported_error = error
             self._back_off(state)

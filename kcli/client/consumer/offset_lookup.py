@@ -40,14 +40,14 @@ NO_RESPONSE = FoundOffset(ErrorCode.REQUEST_TIMED_OUT, -1, -1)
 def partition_failure(error: int, key: TopicPartition) -> Failure:
     """The error of a partition that cannot be read."""
     if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-        return Refused(error, f"Not authorized to access topics: [{key[0]}]")
-    return Refused(error, f"{key[0]}-{key[1]}: {error_message(error)}")
+        return Refused(error, f"Not authorized to access topics: [{key.topic}]")
+    return Refused(error, f"{key}: {error_message(error)}")
 
 
 def _not_searchable(key: TopicPartition) -> Failure:
     return Refused(
         ErrorCode.CORRUPT_MESSAGE,
-        f"{key[0]}-{key[1]} cannot be searched by time: one of its batches is corrupt, or exceeds the broker's "
+        f"{key} cannot be searched by time: one of its batches is corrupt, or exceeds the broker's "
         f"decompression limit ({MAX_DECOMPRESSED_BYTES} bytes in kcli's broker).",
         "Select records by offset instead.",
     )
@@ -92,7 +92,9 @@ class OffsetRequests:
                 topics=[ListOffsetsTopic(topic, partitions) for topic, partitions in topics.items()],
                 timeout_ms=timeout_ms,
             )
-            keys = [(topic, row.partition_index) for topic, partitions in topics.items() for row in partitions]
+            keys = [
+                TopicPartition(topic, row.partition_index) for topic, partitions in topics.items() for row in partitions
+            ]
 
             def on_response(
                 response: ListOffsetsResponse | None, node: int = node, keys: list[TopicPartition] = keys
@@ -110,7 +112,7 @@ class OffsetRequests:
 
 def _read_offsets(response: ListOffsetsResponse) -> dict[TopicPartition, FoundOffset]:
     return {
-        (topic.name, row.partition_index): FoundOffset(row.error_code, row.timestamp, row.offset)
+        TopicPartition(topic.name, row.partition_index): FoundOffset(row.error_code, row.timestamp, row.offset)
         for topic in response.topics
         for row in topic.partitions
     }

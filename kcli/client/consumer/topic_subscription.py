@@ -118,7 +118,7 @@ class Subscription:
                 raise Failure(f"Invalid topics: [{selection.topic}]")
             if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise Failure(f"Not authorized to access topics: [{selection.topic}]")
-        partitions = [(name, index) for name in names for index in sorted(topics[name].leaders)]
+        partitions = [TopicPartition(name, index) for name in names for index in sorted(topics[name].leaders)]
         return [
             partition for partition in partitions if selection.partition is None or partition[1] == selection.partition
         ]

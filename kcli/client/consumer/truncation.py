@@ -55,7 +55,7 @@ class LogTruncated(Failure):
 
     def __init__(self, key: TopicPartition, offset: int | None, advice: str | None = None) -> None:
         lost = "records" if offset is None else f"its records from offset {offset} on"
-        super().__init__(f"{key[0]}-{key[1]} has lost {lost}, possibly in an unclean leader election.", advice)
+        super().__init__(f"{key} has lost {lost}, possibly in an unclean leader election.", advice)
         self.key, self.offset = key, offset
 
 
@@ -85,7 +85,7 @@ def request_epoch_ends(network: Network, epochs: Mapping[TopicPartition, int], o
     by_node: dict[int, dict[TopicPartition, OffsetForLeaderPartition]] = {}
     for key, epoch in epochs.items():
         if leader := network.topology.leader(*key):
-            by_node.setdefault(leader.node, {})[key] = OffsetForLeaderPartition(key[1], leader.epoch, epoch)
+            by_node.setdefault(leader.node, {})[key] = OffsetForLeaderPartition(key.partition, leader.epoch, epoch)
         else:
             network.refresh_metadata()
     requested: list[TopicPartition] = []
@@ -100,7 +100,9 @@ def request_epoch_ends(network: Network, epochs: Mapping[TopicPartition, int], o
             # Brokers before Kafka 2.3 answer this only to other brokers.
             on_ends(dict.fromkeys(rows, EpochEnd(ErrorCode.NONE)))
             continue
-        topics = [OffsetForLeaderTopic(name, list(parts.values())) for name, parts in group_by_topic(rows).items()]
+        topics = [
+            OffsetForLeaderTopic(name, list(parts.values())) for name, parts in group_by_topic(rows.items()).items()
+        ]
         connection.request(
             ApiKey.OFFSET_FOR_LEADER_EPOCH,
             OffsetForLeaderEpochRequest(NO_REPLICA, topics),
@@ -114,7 +116,7 @@ def _on_response(
     network: Network, keys: list[TopicPartition], on_ends: OnEnds, response: OffsetForLeaderEpochResponse | None
 ) -> None:
     answered = {
-        (topic.topic, row.partition): EpochEnd(row.error_code, row.leader_epoch, row.end_offset)
+        TopicPartition(topic.topic, row.partition): EpochEnd(row.error_code, row.leader_epoch, row.end_offset)
         for topic in (response.topics if response else ())
         for row in topic.partitions
     }

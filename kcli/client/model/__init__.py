@@ -8,9 +8,18 @@ dataclass takes 0.7 ms, and a command runs for 80 ms. Ids of topics and director
 from collections.abc import Mapping
 from typing import NamedTuple
 
-TopicPartition = tuple[str, int]
 ZERO_ID = "AAAAAAAAAAAAAAAAAAAAAA"
 INTERNAL_TOPICS = frozenset({"__consumer_offsets", "__transaction_state", "__share_group_state"})
+
+
+class TopicPartition(NamedTuple):
+    """A partition of a topic. It prints as in Kafka: orders-0."""
+
+    topic: str
+    partition: int
+
+    def __str__(self) -> str:
+        return f"{self.topic}-{self.partition}"
 
 
 class Broker(NamedTuple):
@@ -94,6 +103,10 @@ class Reassignment(NamedTuple):
     replicas: tuple[int, ...]
     adding: tuple[int, ...]
     removing: tuple[int, ...]
+
+    @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
 
 
 class ConfigResource(NamedTuple):

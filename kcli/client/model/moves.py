@@ -11,7 +11,21 @@ CORDONED_LOG_DIRS, ALL_LOG_DIRS = "cordoned.log.dirs", "*"
 # The values of that setting, by broker.
 Cordons = Mapping[int, tuple[str, ...]]
 NO_CORDONS: Cordons = {}
-ReplicaKey = tuple[str, int, int]
+
+
+class ReplicaKey(NamedTuple):
+    """The replica of a partition on one broker. It prints as in Kafka: orders-0-3."""
+
+    topic: str
+    partition: int
+    broker: int
+
+    def __str__(self) -> str:
+        return f"{self.topic}-{self.partition}-{self.broker}"
+
+    @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
 
 
 class LeaderChange(NamedTuple):
@@ -22,6 +36,10 @@ class LeaderChange(NamedTuple):
     leader: int | None
     elected: int
 
+    @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
+
 
 class SkippedElection(NamedTuple):
     """A partition for which an election would fail, and why."""
@@ -29,6 +47,10 @@ class SkippedElection(NamedTuple):
     topic: str
     partition: int
     why: str
+
+    @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
 
 
 class ElectionPreview(NamedTuple):
@@ -50,6 +72,10 @@ class StoredReplica(NamedTuple):
     size: int
     lag: int
     future: bool
+
+    @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
 
 
 class LogDirectory(NamedTuple):
@@ -73,7 +99,7 @@ class TargetReplicas(NamedTuple):
 
     @property
     def key(self) -> TopicPartition:
-        return self.topic, self.partition
+        return TopicPartition(self.topic, self.partition)
 
     @property
     def directories(self) -> dict[int, str]:
@@ -102,10 +128,10 @@ class ReassignmentPlan(NamedTuple):
         return self._replace(topic_ids={name: topic_ids[name] for name in sorted(names & topic_ids.keys())})
 
     @property
-    def directories(self) -> dict["ReplicaKey", str]:
+    def directories(self) -> dict[ReplicaKey, str]:
         """The log directories that the plan requires, by replica."""
         return {
-            (target.topic, target.partition, broker): path
+            ReplicaKey(target.topic, target.partition, broker): path
             for target in self.targets
             for broker, path in zip(target.replicas, target.log_dirs, strict=False)
             if path != ANY
@@ -120,6 +146,10 @@ class MoveStatus(NamedTuple):
     replicas: tuple[int, ...]
     target: tuple[int, ...]
     moving: bool
+
+    @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
 
     @property
     def done(self) -> bool:
@@ -141,6 +171,10 @@ class DirectoryMoveStatus(NamedTuple):
     known: bool = True
     current: str | None = None
     future: str | None = None
+
+    @property
+    def replica(self) -> ReplicaKey:
+        return ReplicaKey(self.topic, self.partition, self.broker)
 
     @property
     def moving(self) -> bool:

@@ -108,7 +108,12 @@ class StreamsGroup(NamedTuple):
     def partitions(self, member: StreamsMember) -> tuple[TopicPartition, ...]:
         """The partitions that a member reads for its active tasks."""
         topics = {part.id: (*part.sources, *part.repartitions) for part in self.topology}
-        rows = {(topic, index) for part, indexes in member.tasks.active for topic in topics[part] for index in indexes}
+        rows = {
+            TopicPartition(topic, index)
+            for part, indexes in member.tasks.active
+            for topic in topics[part]
+            for index in indexes
+        }
         return tuple(sorted(rows))
 
 

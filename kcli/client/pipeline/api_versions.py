@@ -3,7 +3,7 @@
 The messages are those of `kcli_protocol.messages`; a `BrokerConnection` sends them.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import TypeVar
 
 from kcli_protocol.api_keys import ApiKey
@@ -81,17 +81,17 @@ def common_version(api: int, low: int, high: int) -> int | None:
     return version if version >= max(oldest, low) else None
 
 
-def group_by_topic(values: Mapping[tuple[Name, int], Value]) -> dict[Name, dict[int, Value]]:
+def group_by_topic(values: Iterable[tuple[tuple[Name, int], Value]]) -> dict[Name, dict[int, Value]]:
     """The values of partitions as requests need them: by topic, both sorted."""
     topics: dict[Name, dict[int, Value]] = {}
-    for (topic, partition), value in sorted(values.items(), key=_place):
+    for (topic, partition), value in sorted(values, key=_place):
         topics.setdefault(topic, {})[partition] = value
     return topics
 
 
 def partitions_by_topic(keys: Iterable[tuple[Name, int]]) -> dict[Name, tuple[int, ...]]:
     """The same for partitions without values."""
-    return {topic: tuple(partitions) for topic, partitions in group_by_topic(dict.fromkeys(keys)).items()}
+    return {topic: tuple(partitions) for topic, partitions in group_by_topic(dict.fromkeys(keys).items()).items()}
 
 
 def _place(row: tuple[tuple[Name, int], Value]) -> tuple[Name, int]:

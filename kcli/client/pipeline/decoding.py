@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from typing import TypeVar
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.encoding import Batch
 from kcli.errors import Failure
 from kcli_protocol.buffers import Buffer
@@ -108,6 +109,10 @@ class FetchedBatch:
         return self._data
 
     @property
+    def key(self) -> TopicPartition:
+        return TopicPartition(self.topic, self.partition)
+
+    @property
     def has_append_time(self) -> bool:
         return self.head.has_append_time
 
@@ -183,7 +188,7 @@ class FetchedBatch:
 
     @property
     def description(self) -> str:
-        return f"The batch at offset {self.head.base_offset} of {self.topic}-{self.partition}"
+        return f"The batch at offset {self.head.base_offset} of {self.key}"
 
 
 def own_records(settled: Batch) -> list[Record]:

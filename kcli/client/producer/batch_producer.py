@@ -88,7 +88,7 @@ class BatchProducer(Sender):
         return self._refusals
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
-        self._delivered_counts[topic, partition] += batch.count
+        self._delivered_counts[TopicPartition(topic, partition)] += batch.count
 
     def _on_error(self, queue: PartitionQueue, batch: QueuedBatch, result: ProduceResult) -> None:
         is_corrupt = result.error == ErrorCode.CORRUPT_MESSAGE and batch.attempts >= CORRUPT_ATTEMPTS

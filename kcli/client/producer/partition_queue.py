@@ -25,6 +25,7 @@ from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 from itertools import islice
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import NO_PRODUCER, Batch, OpenBatch, marks_between
@@ -91,7 +92,7 @@ class PartitionQueue:
 
     def __init__(self, topic: str, partition: int, settings: ProducerSettings, buffer_use: BufferUse) -> None:
         self.topic, self.partition, self._settings = topic, partition, settings
-        self.key = topic, partition
+        self.key = TopicPartition(topic, partition)
         self.producer_id = NO_ID_YET if settings.idempotence else NO_PRODUCER[0]
         self._epoch, self._sequence = 0, 0
         self.current: OpenBatch | None = None

@@ -119,7 +119,7 @@ def _success(version: int, topic: Topic, partition: int) -> bytes:
 def read_results(response: ProduceResponse, names: Mapping[UUID, str]) -> dict[TopicPartition, ProduceResult]:
     """The result of each partition; `names` has those of the topic ids in the request."""
     return {
-        (topic.name or names.get(topic.topic_id, ""), partition.index): ProduceResult(
+        TopicPartition(topic.name or names.get(topic.topic_id, ""), partition.index): ProduceResult(
             partition.error_code,
             partition.base_offset,
             partition.error_message,

@@ -12,6 +12,7 @@ from functools import partial
 from itertools import accumulate
 from typing import cast
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline import encoding
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, SINGLE_RECORD_OVERHEAD, Batch, Headers, RecordChunk
@@ -241,7 +242,7 @@ class Producer(Sender):
         return self._sticky[topic]
 
     def _waiting_batches(self, topic: str, partition: int) -> int:
-        queue = self._queues.get((topic, partition))
+        queue = self._queues.get(TopicPartition(topic, partition))
         return queue.waiting_count if queue else 0
 
 

@@ -110,9 +110,11 @@ class Sender:
         return len(self._network.topology.nodes) == 1
 
     def _queue_of(self, topic: str, partition: int) -> PartitionQueue:
-        queue = self._queues.get((topic, partition))
+        queue = self._queues.get(TopicPartition(topic, partition))
         if queue is None:
-            queue = self._queues[topic, partition] = PartitionQueue(topic, partition, self._settings, self._buffer_use)
+            queue = self._queues[TopicPartition(topic, partition)] = PartitionQueue(
+                topic, partition, self._settings, self._buffer_use
+            )
         self._active.setdefault(queue)
         return queue
 

@@ -128,7 +128,7 @@ class StoppedCluster:
         return None if topic is None else TopicDefinition(name, uuid_text(topic.topic_id), len(topic.partitions))
 
     def leader_epoch(self, key: TopicPartition) -> int:
-        return self._image.topics[key[0]].partitions[key[1]].leader_epoch
+        return self._image.topics[key.topic].partitions[key.partition].leader_epoch
 
     def describe_log(self, key: TopicPartition) -> LocalLog:
         log = self._longest_replica(key).logs.get(*key)
@@ -155,10 +155,10 @@ class StoppedCluster:
         return stable_offset if stable_offset < log.leo else None
 
     def _replicas(self, key: TopicPartition) -> list[StoppedNode]:
-        brokers = self._image.topics[key[0]].partitions[key[1]].replicas
+        brokers = self._image.topics[key.topic].partitions[key.partition].replicas
         if nodes := [self._nodes[broker] for broker in brokers if broker in self._nodes]:
             return nodes
-        raise Failure(f"The brokers that had the replicas of {key[0]}-{key[1]} were removed from this cluster.")
+        raise Failure(f"The brokers that had the replicas of {key} were removed from this cluster.")
 
     def _longest_replica(self, key: TopicPartition) -> StoppedNode:
         """Among equal ones, the preferred leader."""
@@ -197,7 +197,7 @@ class StoppedCluster:
         """The partition with the committed offsets of a group. Its topic is created if necessary."""
         if OFFSETS_TOPIC not in self._image.topics:
             self._create({TopicId(self._rng.uuid()): topic_definition(self._controller.config, OFFSETS_TOPIC)})
-        return OFFSETS_TOPIC, partition_for(group, len(self._image.topics[OFFSETS_TOPIC].partitions))
+        return TopicPartition(OFFSETS_TOPIC, partition_for(group, len(self._image.topics[OFFSETS_TOPIC].partitions)))
 
     def choose_leaders(self, min_epochs: Mapping[TopicPartition, int]) -> None:
         """Let the longest replica of each partition lead next, in a new leader epoch that is at least the given one."""
@@ -227,12 +227,12 @@ class StoppedCluster:
 
     def open_log(self, key: TopicPartition, start: int = 0) -> None:
         """Open the log of the chosen leader, after `save_metadata`. If it has no records, it begins at `start`."""
-        node, topic = self._longest_replica(key), self._image.topics[key[0]]
+        node, topic = self._longest_replica(key), self._image.topics[key.topic]
         with self._changing_logs():
             log = node.logs.get(*key)
             if log is None:
                 settings = node.log_settings(self._image, topic.name)
-                directory = topic.partitions[key[1]].directory(node.id)
+                directory = topic.partitions[key.partition].directory(node.id)
                 log = node.logs.create_log(*key, topic.topic_id, settings, directory, log_start=start)
             elif log.topic_id is None:  # a crash came between its folder and its partition.metadata
                 log.assign_topic_id(topic.topic_id)

@@ -80,7 +80,7 @@ class GroupPrinter(Printer, GroupListener):
     def _add(self, source: Source, text: bytes, next_offset: int, records: Sequence[Record]) -> None:
         self.count += len(records)
         self.remaining -= len(records)
-        key = source.topic, source.partition
+        key = source.key
         split = partial(self._split, source, records, next_offset)
         self._queue.add(PrintedRecords(key, text, next_offset, len(records), split))
         if self._queue.size >= FLUSH_BYTES:
@@ -93,7 +93,7 @@ class GroupPrinter(Printer, GroupListener):
             text = b""
             with suppress(Failure):  # it was skipped
                 text = self._text(source, [record])
-            printed.append(PrintedRecords((source.topic, source.partition), text, record.offset + 1, 1))
+            printed.append(PrintedRecords(source.key, text, record.offset + 1, 1))
         return [*printed[:-1], printed[-1]._replace(next_offset=next_offset)]
 
     def _uncount(self, count: int) -> None:

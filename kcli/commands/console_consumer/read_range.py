@@ -108,7 +108,9 @@ class ReadRange:
         self._requested = set(keys)
         if self._key is not None:
             counts = Counter(topic for topic, _ in keys).items()
-            self.key_partitions = {(topic, partition_for_key(self._key, count)) for topic, count in counts if count > 1}
+            self.key_partitions = {
+                TopicPartition(topic, partition_for_key(self._key, count)) for topic, count in counts if count > 1
+            }
             self._others_wait = bool(self.key_partitions)
         return {}
 
@@ -198,7 +200,7 @@ class ReadRange:
 
     def limit(self, chunk: FetchedChunk) -> bool:
         """Cut off the records outside of the range. Returns whether to print the chunk."""
-        end = self._ends.get((chunk.topic, chunk.partition))
+        end = self._ends.get(chunk.key)
         if end is not None:
             chunk.end = min(chunk.end, end)
         return self._last.take(chunk)

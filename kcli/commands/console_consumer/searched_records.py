@@ -51,7 +51,7 @@ class SearchedRecords:
             records = batch.records()
             count, times = len(records), [record.timestamp for record in records]
         self._count += count
-        self._partitions.add((batch.topic, batch.partition))
+        self._partitions.add(batch.key)
         for time in times:
             if time >= 0:
                 self._first_ms, self._last_ms = min(self._first_ms, time), max(self._last_ms, time)

@@ -56,7 +56,7 @@ class SharePrinter:
             if self.remaining <= 0 or self._unprintable:
                 return
             self.remaining -= 1
-            position = f"{rows.key[0]}-{rows.key[1]} at offset {record.offset}"
+            position = f"{rows.key} at offset {record.offset}"
             try:
                 text = self._formatter.records(
                     *rows.key, rows.append_time, self._formatter.decoded([record], *rows.key)

@@ -123,5 +123,5 @@ class ShareGroupReader(ConsoleReader):
         """Report printed records whose acknowledgement has failed."""
         if error:
             count = sum(row.last - row.first + 1 for row in ranges)
-            problem = f"{count} record(s) of {key[0]}-{key[1]} that were printed may be delivered again"
+            problem = f"{count} record(s) of {key} that were printed may be delivered again"
             self._network.notice(f"{problem}: {explain_error(error)}")

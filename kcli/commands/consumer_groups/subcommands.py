@@ -91,7 +91,8 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     offsets: dict[TopicPartition, CommittedOffset] = {
         key: offset
         for key, offset in sorted(committed[source].items())
-        if not topic or any(key[0] == name and (numbers is None or key[1] in numbers) for name, numbers in scopes)
+        if not topic
+        or any(key.topic == name and (numbers is None or key.partition in numbers) for name, numbers in scopes)
     }
     if not offsets:
         raise Failure(f"The group {source} has committed nothing{' for that' if topic else ''}")

@@ -137,7 +137,7 @@ class Copier:
         packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
         ends = {part.key: part.end for part in ranges}
         for batch, damage in damaged:
-            batch.end = min(batch.end, ends.get((batch.topic, batch.partition), 0))
+            batch.end = min(batch.end, ends.get(batch.key, 0))
             if batch.end > max(batch.start, batch.head.base_offset):
                 packed.unreadable.append(packing.left_batch(batch, damage))
         damaged.clear()
@@ -195,7 +195,7 @@ class Copier:
             raise
         for key, partition in arrived.items():
             if not partition.is_known:
-                self._warn(render.end_was_deleted(key[0]))
+                self._warn(render.end_was_deleted(key.topic))
         return arrived
 
     def _write(self, current: Round, packed: Packed, written: Mapping[TopicPartition, int]) -> None:
@@ -269,9 +269,9 @@ class Copier:
         for key, write in current.writes.items():
             stored = arrived[key]
             if stored.has_others:
-                self._warn(render.other_writers(key[0]))
+                self._warn(render.other_writers(key.topic))
             if stored.batches and stored.batches[0][1].head.has_append_time:
-                self._warn(render.replaces_timestamps(key[0]))
+                self._warn(render.replaces_timestamps(key.topic))
             comparison = comparison.plus(compare(packing.without_first(outgoing[key], write.skipped), stored.batches))
             if stored.is_known and (lost := write.records - write.skipped - stored.count) > 0:
                 comparison = comparison.plus(Comparison(different=lost))

@@ -68,12 +68,15 @@ def to_document(state: CopyState) -> Document:
 
 def from_document(document: Document) -> CopyState:
     """The journals of earlier releases have no positions, and no records that were left."""
-    remaining = {(row[0], row[1]): OffsetRange(*row) for row in document["remaining"]}
+    remaining = {TopicPartition(row[0], row[1]): OffsetRange(*row) for row in document["remaining"]}
     records, size, maybe_twice, comparison = document["totals"]
     current = document["round"] and Round(
         [OffsetRange(*row) for row in document["round"]["ranges"]],
         {row[0]: Route(*row) for row in document["round"]["routes"]},
-        {(row[0], row[1]): TargetWrite(WriteStart(*row[2:6]), *row[6:]) for row in document["round"]["writes"]},
+        {
+            TopicPartition(row[0], row[1]): TargetWrite(WriteStart(*row[2:6]), *row[6:])
+            for row in document["round"]["writes"]
+        },
         _left_records(document["round"].get("refused", ())),
     )
     return CopyState(
@@ -83,13 +86,13 @@ def from_document(document: Document) -> CopyState:
         document["complete"],
         _positions(document.get("read", ())),
         _positions(document.get("written", ())),
-        {(topic, partition): offset for topic, partition, offset in document.get("firstCopies", ())},
+        {TopicPartition(topic, partition): offset for topic, partition, offset in document.get("firstCopies", ())},
         _left_records(document.get("left", ())),
     )
 
 
 def _positions(rows: Iterable[Sequence[Any]]) -> dict[TopicPartition, LogPosition]:
-    return {(row[0], row[1]): LogPosition(*row[2:]) for row in rows}
+    return {TopicPartition(row[0], row[1]): LogPosition(*row[2:]) for row in rows}
 
 
 def _left_records(rows: Iterable[Sequence[Any]]) -> list[LeftRecords]:

@@ -91,27 +91,28 @@ def pack(
     )
     unreadable = []
     for batch in sorted(batches, key=lambda batch: (batch.topic, batch.partition)):
-        route, head, source = routes[batch.topic], batch.head, (batch.topic, batch.partition)
+        route, head, source = routes[batch.topic], batch.head, batch.key
         try:
             records = _records_to_encode(batch, route, record_filter, translate)
         except Corrupt as damage:
             unreadable.append(left_batch(batch, damage))
             continue
         if records is None:
-            key, body = (route.target, batch.partition), bytes(batch.data[HEADER_SIZE:])
+            key, body = TopicPartition(route.target, batch.partition), bytes(batch.data[HEADER_SIZE:])
             targets[key].add_batch(Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp))
             origins[key].append(_Origin(source, range(head.base_offset, head.next_offset)))
             continue
-        offsets = defaultdict[TopicPartition, list[int]](list)
+        by_partition = defaultdict[int, list[Record]](list)
         for record, partition in zip(records, _partitions(route, batch.partition, records), strict=True):
-            key = route.target, partition
-            targets[key].add_record(record, head.codec)
-            offsets[key].append(record.offset)
-        for key, of_target in offsets.items():
-            origins[key].append(_Origin(source, of_target))
+            by_partition[partition].append(record)
+        for partition, of_target in by_partition.items():
+            key = TopicPartition(route.target, partition)
+            for record in of_target:
+                targets[key].add_record(record, head.codec)
+            origins[key].append(_Origin(source, [record.offset for record in of_target]))
     limits = {route.target: route.max_batch_bytes for route in routes.values()}
     packed = {
-        key: [part for batch in batch_list.close() for part in _split(batch, limits[key[0]])]
+        key: [part for batch in batch_list.close() for part in _split(batch, limits[key.topic])]
         for key, batch_list in targets.items()
     }
     return Packed(packed, origins, unreadable)

@@ -86,18 +86,18 @@ def after_truncation(key: TopicPartition, offset: int | None) -> str:
     start = "OFFSET" if offset is None else offset
     return (
         "The target may have copies of the lost records. To append those that have their offsets now, add "
-        f"--partition {key[1]} --from-offset {start}. --restart copies everything again."
+        f"--partition {key.partition} --from-offset {start}. --restart copies everything again."
     )
 
 
 def refused_by(key: TopicPartition, reason: str) -> str:
-    return f"{key[0]}-{key[1]} refuses it: {reason}"
+    return f"{key} refuses it: {reason}"
 
 
 def too_many_refused(key: TopicPartition, example: LeftRecords, limit: int) -> tuple[str, str]:
     return (
-        f"Cannot write to {key[0]}-{key[1]}: more than {limit} records are refused. {_left_line(example)}",
-        f"Change the settings of {key[0]}, so that it accepts them.",
+        f"Cannot write to {key}: more than {limit} records are refused. {_left_line(example)}",
+        f"Change the settings of {key.topic}, so that it accepts them.",
     )
 
 

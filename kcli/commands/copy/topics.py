@@ -131,7 +131,7 @@ def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int
     reader.pass_over_damaged()
     ends = {part.key: part.end for part in older}
     for batch in reader:
-        if (key := (batch.topic, batch.partition)) in ends:
+        if (key := batch.key) in ends:
             count += batch.count + ends.pop(key) - batch.end
             reader.drop(key)
     return count

@@ -70,7 +70,7 @@ class Delivery:
         """Count each record in `result`, as sent or as left."""
         by_origin = defaultdict[str, list[Outgoing]](list)
         for outgoing in records:
-            by_origin[outgoing.target[0]].append(outgoing)
+            by_origin[outgoing.target.topic].append(outgoing)
         for origin, waiting in by_origin.items():
             while waiting and origin not in self._closed_origins:
                 waiting = self._write(origin, waiting, result)
@@ -99,7 +99,7 @@ class Delivery:
             for key, queue in queues.items():
                 arrived += queue[: refusals[key].delivered] if key in refusals else queue
                 waiting += _after_refusal(queue, refusals[key], result) if key in refusals else ()
-        result.sent.update(outgoing.target[0] for outgoing in arrived)
+        result.sent.update(outgoing.target.topic for outgoing in arrived)
         result.unconfirmed = 0
         self._journal.end_write(outgoing.letter for outgoing in arrived)
         self._journal.save()
@@ -115,7 +115,7 @@ def _after_refusal(queue: Sequence[Outgoing], refusal: RefusedRecords, result: R
         elif refusal.code in TOO_LARGE and further_codecs:
             yield outgoing._replace(codec=further_codecs[0])
         else:
-            result.leave(outgoing.letter, render.refused(outgoing.target[0], refusal.reasons[index]))
+            result.leave(outgoing.letter, render.refused(outgoing.target.topic, refusal.reasons[index]))
 
 
 def _batches(records: Sequence[Outgoing]) -> list[Batch]:

@@ -31,7 +31,7 @@ class ReplayJournal:
             return
         self._replayed |= {row["partition"]: OffsetSet(row["bounds"]) for row in document["replayed"]}
         self.pending = {
-            (row["topic"], row["partition"]): PendingWrite(WriteStart(*row["start"]), row["letters"])
+            TopicPartition(row["topic"], row["partition"]): PendingWrite(WriteStart(*row["start"]), row["letters"])
             for row in document["pending"]
         }
 

@@ -45,7 +45,7 @@ class NewerValues:
         # The key may be in any partition: producers differ in how they choose one, and topics get more of them.
         topic = str(letter.cause.origin)
         histories = []
-        for key in ((topic, index) for index in range(self._origins.partitions(topic))):
+        for key in (TopicPartition(topic, index) for index in range(self._origins.partitions(topic))):
             history = self._histories.get(key)
             # An original may have come or gone while the keys were collected.
             if history is None or record.key not in history.keys:
@@ -64,9 +64,9 @@ class NewerValues:
             if topic is not None and record.key is not None:
                 keys[topic].add(record.key)
                 if partition is not None and offset is not None:
-                    offsets[topic, partition].add(offset)
+                    offsets[TopicPartition(topic, partition)].add(offset)
         return {
-            (topic, index): KeyHistory(keys[topic], offsets[topic, index])
+            TopicPartition(topic, index): KeyHistory(keys[topic], offsets[TopicPartition(topic, index)])
             for topic in keys
             for index in range(self._origins.partitions(topic))
         }

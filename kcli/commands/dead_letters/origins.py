@@ -90,7 +90,7 @@ class Origins:
         for letter in letters:
             _, topic, partition, offset, *_ = letter.cause
             if topic and partition is not None and offset is not None and partition < self.partitions(topic):
-                offsets[topic][topic, partition].add(offset)
+                offsets[topic][TopicPartition(topic, partition)].add(offset)
         records, size = dict[Place, Record](), 0
         for topic in offsets.keys() - self.unreadable:
             try:

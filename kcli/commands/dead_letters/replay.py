@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from kcli import guard
 from kcli.client.connection import Connection
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import confirmation, options, protection, suggestions
 from kcli.commands.dead_letters import plan, render
@@ -93,7 +94,7 @@ class Replay:
 
     def _preview(self) -> ReplayResult:
         result = ReplayResult(self._selection.topic, dry_run=True)
-        result.sent.update(outgoing.target[0] for outgoing in self._outgoing(result))
+        result.sent.update(outgoing.target.topic for outgoing in self._outgoing(result))
         return result
 
     def _load_journal(self) -> bool:
@@ -102,7 +103,9 @@ class Replay:
         pending = self._journal.pending
         if not pending:
             return False
-        starts = {key: write.start for key, write in pending.items() if key[1] < self._origins.partitions(key[0])}
+        starts = {
+            key: write.start for key, write in pending.items() if key.partition < self._origins.partitions(key.topic)
+        }
         try:
             arrived = self._delivery.read_back(starts)
         except Failure as failure:
@@ -178,7 +181,7 @@ class Replay:
             if is_superseded is not False:
                 return render.superseded(origin) if is_superseded else render.maybe_superseded(origin)
         record = record._replace(headers=self._selection.headers.replay_headers(record.headers))
-        target = origin, plan.replay_partition(letter, record.key, self._origins.partitions(origin))
+        target = TopicPartition(origin, plan.replay_partition(letter, record.key, self._origins.partitions(origin)))
         if max_bytes is None:
             return Outgoing(letter.position, target, record, NONE)
         codec = plan.fitting_codec(record, max_bytes)

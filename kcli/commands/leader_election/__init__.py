@@ -146,7 +146,7 @@ def command(
 def _requested_partitions(partitions: PartitionOptions) -> tuple[TopicPartition, ...] | None:
     """The partitions on the command line or in the file; None stands for all partitions."""
     if partitions.topic is not None and partitions.partition is not None:
-        return ((partitions.topic, partitions.partition),)
+        return (TopicPartition(partitions.topic, partitions.partition),)
     if partitions.all_topic_partitions:
         return None
     assert partitions.path_to_json_file is not None

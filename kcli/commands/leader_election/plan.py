@@ -14,10 +14,10 @@ PREFERRED, UNCLEAN = "PREFERRED", "UNCLEAN"
 
 def partitions_of(document: Mapping[str, Any]) -> tuple[TopicPartition, ...]:
     """The partitions of {"partitions": [{"topic": ..., "partition": ...}]}. Raises Failure: one is repeated."""
-    keys = [(row["topic"], row["partition"]) for row in document["partitions"]]
+    keys = [TopicPartition(row["topic"], row["partition"]) for row in document["partitions"]]
     repeated = sorted(key for key, times in Counter(keys).items() if times > 1)
     if repeated:
-        names = ", ".join(f"{topic}-{partition}" for topic, partition in repeated)
+        names = ", ".join(str(key) for key in repeated)
         raise Failure(f"Replica election data contains duplicate partitions: [{names}]")
     return tuple(keys)
 
@@ -34,7 +34,7 @@ def preview(
     turns, skipped, requested = [], [], None if keys is None else {*keys}
     for topic in topics:
         for partition in topic.partitions:
-            if requested is not None and (topic.name, partition.id) not in requested:
+            if requested is not None and TopicPartition(topic.name, partition.id) not in requested:
                 continue
             if election_type == PREFERRED:
                 preferred = partition.replicas[0]
@@ -59,9 +59,9 @@ def unknown_partitions(topics: Iterable[Topic], keys: Iterable[TopicPartition]) 
     """The controller's errors for those of the requested partitions that do not exist."""
     partitions = {topic.name: {partition.id for partition in topic.partitions} for topic in topics}
     messages = {
-        (name, index): f"No such partition as {name}-{index}" if name in partitions else f"No such topic as {name}"
-        for name, index in keys
-        if index not in partitions.get(name, ())
+        key: f"No such partition as {key}" if key.topic in partitions else f"No such topic as {key.topic}"
+        for key in keys
+        if key.partition not in partitions.get(key.topic, ())
     }
     return {key: Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message) for key, message in messages.items()}
 
@@ -69,4 +69,4 @@ def unknown_partitions(topics: Iterable[Topic], keys: Iterable[TopicPartition]) 
 def batches(changes: Sequence[LeaderChange], size: int) -> Iterator[tuple[TopicPartition, ...]]:
     """The partitions whose leaders change, at most `size` at a time."""
     for start in range(0, len(changes), size):
-        yield tuple((change.topic, change.partition) for change in changes[start : start + size])
+        yield tuple(TopicPartition(change.topic, change.partition) for change in changes[start : start + size])

@@ -23,10 +23,10 @@ def elected(election_type: str, answers: Answers) -> str:
     if unneeded:
         lines.append(f"Valid replica already elected for partitions {_names(unneeded)}")
     failed = failures(answers)
-    for topic, partition in partition_order(failed):
-        refused = failed[topic, partition]
+    for key in partition_order(failed):
+        refused = failed[key]
         error = f"{exception_class(refused.code)}: {refused.message}"
-        lines.append(f"Error completing leader election ({election_type}) for partition: {topic}-{partition}: {error}")
+        lines.append(f"Error completing leader election ({election_type}) for partition: {key}: {error}")
     return "".join(f"{line}\n" for line in lines)
 
 
@@ -40,7 +40,7 @@ def failures(answers: Answers) -> Mapping[TopicPartition, Refused]:
 def turns(preview: ElectionPreview) -> list[str]:
     """The leaders that an election would change, a line each."""
     return [
-        f"{turn.topic}-{turn.partition}: leader {'none' if turn.leader is None else turn.leader} -> {turn.elected}"
+        f"{turn.key}: leader {'none' if turn.leader is None else turn.leader} -> {turn.elected}"
         for turn in preview.turns
     ]
 
@@ -72,17 +72,17 @@ def data(election_type: str, answers: Answers, preview: ElectionPreview | None, 
             {**_row(key), "error": refused.name, "message": refused.message}
             for key, refused in sorted(failures(answers).items())
         ],
-        "skipped": [{**_row(row[:2]), "why": row.why} for row in (preview.skipped if preview else ())],
+        "skipped": [{**_row(row.key), "why": row.why} for row in (preview.skipped if preview else ())],
         "moves": [
-            {**_row(turn[:2]), "leader": turn.leader, "elected": turn.elected}
+            {**_row(turn.key), "leader": turn.leader, "elected": turn.elected}
             for turn in (preview.turns if preview and dry_run else ())
         ],
     }
 
 
 def _row(key: TopicPartition) -> dict[str, object]:
-    return {"topic": key[0], "partition": key[1]}
+    return {"topic": key.topic, "partition": key.partition}
 
 
 def _names(keys: Collection[TopicPartition]) -> str:
-    return ", ".join(f"{topic}-{partition}" for topic, partition in partition_order(keys))
+    return ", ".join(str(key) for key in partition_order(keys))

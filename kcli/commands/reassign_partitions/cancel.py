@@ -30,13 +30,13 @@ def cancel(
     controllers  whether `admin` is connected to controllers
     """
     keys = {target.key for target in plan.targets}
-    moves = [move for move in admin.list_partition_reassignments() if (move.topic, move.partition) in keys]
+    moves = [move for move in admin.list_partition_reassignments() if move.key in keys]
     data, error = _cancel_reassignments(admin, plan, moves, controllers=controllers)
     if error:
         return Report(error, data, failed=True)
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
     present_directories = {
-        (status.topic, status.partition, status.broker): status.current
+        status.replica: status.current
         for status in log_dir_statuses(plan.directories, log_dirs)
         if status.moving and status.current is not None
     }
@@ -55,17 +55,15 @@ def cancel(
 def planned_cancellation(admin: Admin, plan: ReassignmentPlan, *, preserve_throttles: bool) -> Report:
     """The dry run of `cancel`."""
     keys = {target.key for target in plan.targets}
-    changes = _cancellations(
-        move for move in admin.list_partition_reassignments() if (move.topic, move.partition) in keys
-    )
+    changes = _cancellations(move for move in admin.list_partition_reassignments() if move.key in keys)
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
     statuses = log_dir_statuses(plan.directories, log_dirs)
-    changes += _log_dir_cancellations(status[:3] for status in statuses if status.moving)
+    changes += _log_dir_cancellations(status.replica for status in statuses if status.moving)
     return dry_runs.report(changes if preserve_throttles else [*changes, "clear the throttles of the plan"])
 
 
 def _cancellations(moves: Iterable[Reassignment]) -> list[str]:
-    return [f"cancel the move of {move.topic}-{move.partition}" for move in moves if move.adding or move.removing]
+    return [f"cancel the move of {move.key}" for move in moves if move.adding or move.removing]
 
 
 def _log_dir_cancellations(replicas: Iterable[ReplicaKey]) -> list[str]:
@@ -80,11 +78,7 @@ def _cancel_reassignments(
 ) -> tuple[dict[str, object], str]:
     """Returns the data of the report, and the text about refused partitions, if there are any."""
     keys = {target.key for target in plan.targets}
-    active = {
-        (move.topic, move.partition)
-        for move in moves
-        if (move.topic, move.partition) in keys and (move.adding or move.removing)
-    }
+    active = {move.key for move in moves if move.key in keys and (move.adding or move.removing)}
     responses = admin.alter_partition_reassignments(dict.fromkeys(sorted(active))) if active else {}
     refused = {key: refusal for key, refusal in responses.items() if refusal is not None}
     data: dict[str, object] = {
@@ -114,7 +108,7 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     relocating = log_dir_moves_in_progress(admin)
     half_stopped = stopping.half_stopped_partitions(admin)
     changes = [*_cancellations(moves), *_log_dir_cancellations(relocating)]
-    changes += [f"restore the order of the replicas of {render.name(key)}" for key in half_stopped]
+    changes += [f"restore the order of the replicas of {key}" for key in half_stopped]
     if dry_run:
         return dry_runs.report([*changes, "clear the throttles"] if changes else [])
     if not changes:
@@ -123,11 +117,9 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         cleared = release_entries(admin, recent_entries(admin.cluster_id()))
         text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
         return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
-    lines = [
-        f"  {move.topic}-{move.partition} stays on {','.join(map(str, replicas_if_cancelled(move)))}" for move in moves
-    ]
-    lines += [f"  {render.name(key[:2])} stays in {path} on broker {key[2]}" for key, path in relocating.items()]
-    lines += [f"  {render.name(key)} gets the former order of its replicas" for key in half_stopped]
+    lines = [f"  {move.key} stays on {','.join(map(str, replicas_if_cancelled(move)))}" for move in moves]
+    lines += [f"  {replica.key} stays in {path} on broker {replica.broker}" for replica, path in relocating.items()]
+    lines += [f"  {key} gets the former order of its replicas" for key in half_stopped]
     topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
     subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
     confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
@@ -146,8 +138,8 @@ def _stop_report(
     stop: stopping.Stop, cleared: ClearedThrottles, moves: Iterable[Reassignment], relocating: Mapping[ReplicaKey, str]
 ) -> Report:
     run = stop.run
-    cancelled = run.cancelled & {(move.topic, move.partition) for move in moves}
-    present_directories = {replica: path for replica, path in relocating.items() if replica[:2] in run.cancelled}
+    cancelled = run.cancelled & {move.key for move in moves}
+    present_directories = {replica: path for replica, path in relocating.items() if replica.key in run.cancelled}
     refused = run.refused_cancellations
     data = {
         "action": "cancel",

@@ -5,6 +5,7 @@ from collections.abc import Set
 import click
 
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.errors import few_of
@@ -53,7 +54,7 @@ def _elect_other_leaders(admin: Admin, demoted: Set[int]) -> list[str]:
     A plan elects only the preferred leaders that it changes. A broker may also lead in place of another one.
     """
     preferred = {
-        (topic.name, partition.id): partition.replicas[0]
+        TopicPartition(topic.name, partition.id): partition.replicas[0]
         for topic in admin.describe_topics()
         for partition in topic.partitions
         if partition.leader in demoted
@@ -61,4 +62,4 @@ def _elect_other_leaders(admin: Admin, demoted: Set[int]) -> list[str]:
     electable = [key for key, broker in preferred.items() if broker not in demoted]
     refusals = admin.elect_leaders("PREFERRED", electable) if electable else {}
     elected = {key for key, refusal in refusals.items() if not refusal or refusal.code == ErrorCode.ELECTION_NOT_NEEDED}
-    return [f"{topic}-{partition}" for topic, partition in sorted(preferred.keys() - elected)]
+    return [str(key) for key in sorted(preferred.keys() - elected)]

@@ -12,7 +12,6 @@ from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, Usage
 from kcli.printing import print_result
-from kcli.reassignments import render
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
@@ -88,7 +87,7 @@ def _check_snapshot(cluster: ClusterLayout, brokers: Iterable[int]) -> None:
         for broker in complete.intersection(replicas):
             if (*key, broker) not in stored or key not in cluster.layout.sizes:
                 field = "directories" if (*key, broker) not in stored else "bytes"
-                message = f"The snapshot lacks the '{field}' of {render.name(key)}, which is on broker {broker}"
+                message = f"The snapshot lacks the '{field}' of {key}, which is on broker {broker}"
                 raise Failure(message, SNAPSHOT_ADVICE)
 
 

@@ -125,7 +125,7 @@ def _earlier_attempt(
     earlier = resumed_entry(journal.recent_entries(entry.cluster_id), plan, None)
     if earlier is None or earlier.action != "execute" or len(earlier.plan) != len(plan.targets):
         return None
-    moving = {(move.topic, move.partition) for move in moves}
+    moving = {move.key for move in moves}
     present = {target[:3] for target in entry.former}
     has_begun = all(target.key in moving or target[:3] in present for target in plan.targets)
     return earlier if has_begun and earlier.topic_ids == entry.topic_ids else None
@@ -142,7 +142,7 @@ def _check_fit(
 ) -> None:
     """Check that the plan is for this cluster, and that the cluster has not changed since. Raises Failure."""
     checks.check_cluster(plan, cluster.id)
-    without_moves = {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
+    without_moves = {move.key: replicas_if_cancelled(move) for move in moves}
     changed = checks.changed_partitions(plan, {**replicas, **without_moves})
     if changed:
         raise checks.stale_plan(changed)
@@ -151,7 +151,7 @@ def _check_fit(
 def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition, Replicas], log_dirs: LogDirs) -> None:
     """Like Kafka's tool, --execute starts all moves at once, whatever room there is."""
     spaces, max_disk = disk_order.disk_spaces(log_dirs), plan.max_disk or MAX_DISK
-    sizes = {replica[:2]: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))}
+    sizes = {replica.key: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))}
     total = sum(sizes.get(target.key, 0) for target in plan.targets)
     if all(total <= space.room(max_disk) for space in spaces.values()):
         return
@@ -164,7 +164,7 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
 
 def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:
     """The targets of a rollback: the present replicas, without those that a reassignment is only adding."""
-    before = {(move.topic, move.partition): replicas_if_cancelled(move) for move in moves}
+    before = {move.key: replicas_if_cancelled(move) for move in moves}
     return tuple(
         TargetReplicas(*target.key, before[target.key], (ANY,) * len(before[target.key]))
         if target.key in before

@@ -145,7 +145,7 @@ class BalanceRequest(NamedTuple):
     def make_moves(self, layout: ReplicaLayout) -> Moves:
         topics = self.scope.topics(layout)
         if self.by == "replicas":
-            partitions = {key: row for key, row in layout.partitions.items() if key[0] in topics}
+            partitions = {key: row for key, row in layout.partitions.items() if key.topic in topics}
             balance_counts = equal_counts.balance_leaders if self.leaders_only else equal_counts.balance
             return balance_counts(layout._replace(partitions=partitions))
         with ProgressLine() as progress:

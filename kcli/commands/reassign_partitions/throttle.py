@@ -46,7 +46,7 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     bytes_per_s = _parse_positive_rate(rate)
     moves = admin.list_partition_reassignments()
     relocating = log_dir_moves_in_progress(admin)
-    moving_keys = {replica[:2] for replica in relocating} | {(move.topic, move.partition) for move in moves}
+    moving_keys = {replica.key for replica in relocating} | {move.key for move in moves}
     count = len(moving_keys)
     routes = replication_routes(moves, (), {})
     cluster = admin.describe_cluster()

@@ -4,7 +4,7 @@ import time
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.model import Reassignment
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import FAILED, SUCCESS
@@ -78,7 +78,7 @@ def verify(admin: Admin, plan: ReassignmentPlan, options: VerifyOptions) -> Repo
         "clearedThrottles": cleared.data,
     }
     exit_code = SUCCESS if status.is_done or not options.strict else IN_PROGRESS if status.is_moving else FAILED
-    missing = [(row.topic, row.partition) for row in status.partitions if not row.replicas]
+    missing = [TopicPartition(row.topic, row.partition) for row in status.partitions if not row.replicas]
     return Report(
         "", data, (*render.missing_partitions(missing), *cleared.remaining), exit_code=exit_code, advice=advice
     )
@@ -102,7 +102,7 @@ def list_reassignments(admin: Admin, *, controllers: bool) -> Report:
 
 def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
     moves = admin.list_partition_reassignments()
-    moves_by_key = {(move.topic, move.partition): move for move in moves}
+    moves_by_key = {move.key: move for move in moves}
     topics = sorted({target.topic for target in plan.targets if target.key not in moves_by_key})
     replicas = replicas_by_partition(admin.describe_topics(topics)) if topics else {}
     log_dirs = queries.describe_log_dirs(admin, {broker for _, _, broker in plan.directories})
@@ -126,6 +126,6 @@ def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: int | None) -> PlanS
 def _copy_progress(admin: Admin, plan: ReassignmentPlan, status: PlanStatus) -> CopyProgress:
     """How much the reassignments of the plan have copied."""
     keys = {target.key for target in plan.targets}
-    moves = [move for move in status.moves if (move.topic, move.partition) in keys]
+    moves = [move for move in status.moves if move.key in keys]
     topics = admin.describe_topics(sorted({move.topic for move in moves})) if moves else ()
     return queries.measure_copies(admin, moves, leaders_by_partition(topics))

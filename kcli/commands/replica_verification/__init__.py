@@ -157,7 +157,11 @@ def _replicas(admin: Admin, expression: str) -> dict[TopicPartition, tuple[int, 
         raise Failure(f"{text} is an invalid regex") from error
     topics = [topic for topic in admin.describe_topics() if pattern.fullmatch(topic.name)]
     require_replicas(topics, "they cannot be compared")
-    replicas = {(topic.name, partition.id): partition.replicas for topic in topics for partition in topic.partitions}
+    replicas = {
+        TopicPartition(topic.name, partition.id): partition.replicas
+        for topic in topics
+        for partition in topic.partitions
+    }
     if not replicas:
         raise Failure(NO_TOPICS)
     return {key: replicas[key] for key in partition_order(replicas)}
@@ -177,7 +181,7 @@ def _offsets(admin: Admin, partitions: Collection[TopicPartition], since_ms: int
     for key in partitions:
         position = answers[key]
         if isinstance(position, Refused):
-            raise Failure(f"{render.name(key)}: {position.message}", position.advice)
+            raise Failure(f"{key}: {position.message}", position.advice)
         offsets[key] = position.offset
     without_record = [key for key, offset in offsets.items() if offset < 0]
     return offsets | (_offsets(admin, without_record, LATEST) if without_record else {})
@@ -195,7 +199,7 @@ def _compare(
             to_read = {key: offsets[key] for key in keys if broker in replicas[key]}
             for key, answer in admin.read_replicas(broker, to_read, most_bytes=max_bytes, wait_ms=wait_ms).items():
                 if isinstance(answer, Refused):
-                    raise Failure(f"{render.name(key)} on broker {broker}: {answer.message}", answer.advice)
+                    raise Failure(f"{key} on broker {broker}: {answer.message}", answer.advice)
                 pieces[key].append(_batches(broker, answer))
             # Only the first broker waits for new records.
             wait_ms = 0

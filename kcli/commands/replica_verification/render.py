@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 
-from kcli.client.model import TopicPartition
 from kcli.client.model.replicas import BatchDifference, LargestLag
 
 STARTED = "verification process is started"
@@ -10,7 +9,7 @@ STARTED = "verification process is started"
 
 def difference(difference: BatchDifference) -> str:
     (first, other), (first_batch, other_batch) = difference.replicas, difference.batches
-    partition = f"partition {name(difference.partition)}"
+    partition = f"partition {difference.partition}"
     if difference.of_offsets:
         return (
             f"{partition}: replica {first}'s offset {first_batch.last_offset} doesn't match "
@@ -30,12 +29,8 @@ def compacted(topic: str) -> str:
 
 
 def lag(lag: LargestLag, partitions: int) -> str:
-    position = f"partition {name(lag.partition)} at offset {lag.offset}"
+    position = f"partition {lag.partition} at offset {lag.offset}"
     return f"max lag is {lag.records} for {position} among {partitions} partitions"
-
-
-def name(partition: TopicPartition) -> str:
-    return f"{partition[0]}-{partition[1]}"
 
 
 def data(partitions: int, lag: LargestLag, differences: Sequence[BatchDifference]) -> dict[str, object]:
@@ -45,8 +40,8 @@ def data(partitions: int, lag: LargestLag, differences: Sequence[BatchDifference
         "maxLag": lag.records,
         "differences": [
             {
-                "topic": difference.partition[0],
-                "partition": difference.partition[1],
+                "topic": difference.partition.topic,
+                "partition": difference.partition.partition,
                 "replicas": [
                     {"broker": broker, "offset": batch.last_offset, "checksum": batch.checksum}
                     for broker, batch in zip(difference.replicas, difference.batches, strict=True)

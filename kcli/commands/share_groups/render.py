@@ -130,7 +130,7 @@ def plan_data(group: str, offsets: Mapping[TopicPartition, int], current: Starts
             "group": group,
             "topic": topic,
             "partition": partition,
-            "startOffset": start.offset if (start := current.get((topic, partition))) else None,
+            "startOffset": start.offset if (start := current.get(TopicPartition(topic, partition))) else None,
             "newOffset": offset,
         }
         for (topic, partition), offset in offsets.items()

@@ -85,7 +85,9 @@ class StartOffsetDeletion(_Deletion):
     def read(self, keys: Collection[str]) -> Mapping[str, Starts]:
         groups = read_starts(self.admin, [self._group])
         starts = flattened(groups).items()
-        return {topic: {key: start for key, start in starts if key[1][0] == topic} for topic in keys} if groups else {}
+        return (
+            {topic: {key: start for key, start in starts if key[1].topic == topic} for topic in keys} if groups else {}
+        )
 
     def send(self, values: Mapping[str, Starts]) -> Errors[str]:
         return self.admin.delete_share_group_offsets(self._group, [*values])
@@ -117,4 +119,4 @@ def _rows(starts: Starts) -> list[Document]:
 
 
 def _parse_rows(rows: Iterable[Document]) -> Starts:
-    return {(row["group"], (row["topic"], row["partition"])): row["startOffset"] for row in rows}
+    return {(row["group"], TopicPartition(row["topic"], row["partition"])): row["startOffset"] for row in rows}

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource
+from kcli.client.model import ConfigResource, TopicPartition
 from kcli.errors import Refused
 from kcli.groups import lag
 from kcli.groups.lag import Failed
@@ -35,7 +35,9 @@ def _topics(admin: Admin, failed: Failed) -> Rows:
 
 
 def _partitions(admin: Admin, failed: Failed) -> Rows:
-    partitions = {(topic.name, part.id): part for topic in admin.describe_topics() for part in topic.partitions}
+    partitions = {
+        TopicPartition(topic.name, part.id): part for topic in admin.describe_topics() for part in topic.partitions
+    }
     online = [key for key, partition in partitions.items() if partition.leader is not None]
     starts, ends = (lag.offsets_at(admin, online, place, failed) for place in (EARLIEST, LATEST))
     for key, partition in partitions.items():

@@ -35,7 +35,9 @@ class TopicRanges(NamedTuple):
 def find_ranges(
     source: RangeSource, admin: Admin, topics: Mapping[str, Condition], *, read_to_end: bool
 ) -> TopicRanges:
-    windows = {key: window for key in source.partitions(topics) if (window := window_in(topics[key[0]], key[1]))}
+    windows = {
+        key: window for key in source.partitions(topics) if (window := window_in(topics[key.topic], key.partition))
+    }
     ranges = [_within(log, windows[log.key]) for log in source.resolve(list(windows))]
     start_times = {key: window.timestamp.first for key, window in windows.items() if window.timestamp.first > 0}
     starts = source.offsets(start_times)

@@ -13,7 +13,7 @@ import click
 
 from kcli.changes.execution import carry_out, raise_first_error
 from kcli.client.admin import Admin
-from kcli.client.model import Topic
+from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
 from kcli.command_line import argparse4j, options, unknown
 from kcli.command_line.options import Given
@@ -139,7 +139,8 @@ def command(admin: Admin, request: ResetRequest) -> Report:
     data = {
         "changed": not dry_run,
         "offsets": [
-            {"topic": key[0], "partition": key[1], "offset": offset} for key, offset in sorted(offsets.items())
+            {"topic": key.topic, "partition": key.partition, "offset": offset}
+            for key, offset in sorted(offsets.items())
         ],
         "deletedTopics": to_delete,
         "missingTopics": missing,
@@ -243,7 +244,9 @@ def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str
     if not topics:
         return {}, missing
     described = admin.describe_topics(topics)
-    partitions = partition_order([(topic.name, partition.id) for topic in described for partition in topic.partitions])
+    partitions = partition_order(
+        [TopicPartition(topic.name, partition.id) for topic in described for partition in topic.partitions]
+    )
     offsets: Offsets = {}
     if input_partitions := [key for key in partitions if key[0] in inputs]:
         print_message(f"Following input topics offsets will be reset to (for consumer group {group})", on_stdout=True)

@@ -54,9 +54,7 @@ def _read_file(path: str, group: str, partitions: Collection[TopicPartition]) ->
     except OSError as error:
         raise Failure(f"Unable to read file {path}", f"{error.strerror}.") from error
     offsets = offset_files.parse_csv(text, path, [group]).get(group, {})
-    if missing := [
-        f"{topic}-{partition}" for topic, partition in sorted(partitions) if (topic, partition) not in offsets
-    ]:
+    if missing := [str(key) for key in sorted(partitions) if key not in offsets]:
         advice = "It has to name every partition of the input topics."
         raise Failure(f"{path} has no offset for {few_of(missing)}", advice)
     return {key: offsets[key] for key in partitions}
@@ -74,7 +72,7 @@ def _at_time(admin: Admin, partitions: Collection[TopicPartition], since_ms: int
         if position.offset < 0:
             offsets[key] = ends[key]
             note = "is empty, without a committed record. Falling back to latest known offset."
-            print_message(f"Partition {key[1]} from topic {key[0]} {note}", on_stdout=True)
+            print_message(f"Partition {key.partition} from topic {key.topic} {note}", on_stdout=True)
     return offsets
 
 

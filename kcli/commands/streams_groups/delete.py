@@ -80,5 +80,5 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
         )
     sources = describe.describe_groups(admin, [name], {})[name].sources
     committed = lookup.committed_offsets(admin, [name], {})[name]
-    partitions = tuple(sorted(key for key in committed if key[0] in sources))
+    partitions = tuple(sorted(key for key in committed if key.topic in sources))
     return delete_committed.delete_offsets(admin, name, partitions, {}, dry_run=request.dry_run)

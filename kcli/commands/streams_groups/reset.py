@@ -116,7 +116,7 @@ def _partitions(
     """The partitions to reset by group, and Kafka's notes about groups that have not read all requested topics."""
     if request.all_topics:
         return {
-            name: tuple(sorted(key for key in offsets if key[0] in groups[name].sources))
+            name: tuple(sorted(key for key in offsets if key.topic in groups[name].sources))
             for name, offsets in committed.items()
         }, []
     partitions = reset_scope.partitions_of_topics(admin, request.topic)

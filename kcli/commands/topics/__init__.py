@@ -255,7 +255,7 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
         from kcli.commands.topics import size_cells
         from kcli.commands.topics.sizes import query_sizes
 
-        leaders = {(topic.topic.name, row.id): row.leader for topic, rows in shown for row in rows}
+        leaders = {TopicPartition(topic.topic.name, row.id): row.leader for topic, rows in shown for row in rows}
         sizes, unknown_sizes = query_sizes(admin, leaders)
         size_data = {key: size_cells.partition_data(size) for key, size in sizes.items()}
         printed += f"\n{size_cells.size_table(sizes, options.now_ms())}"

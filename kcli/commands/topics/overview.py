@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Topic, TopicListing
+from kcli.client.model import ConfigResource, Topic, TopicListing, TopicPartition
 from kcli.command_line import options
 from kcli.commands.topics import size_cells, views
 from kcli.commands.topics.sizes import query_sizes
@@ -22,7 +22,9 @@ def topic_list(
     topics = [described[row.name] for row in listed if row.name in described]
     hidden = [topic for topic in topics if hides_internal and views.is_internal_topic(topic)]
     shown = [topic for topic in topics if topic not in hidden]
-    leaders = {(topic.name, partition.id): partition.leader for topic in shown for partition in topic.partitions}
+    leaders = {
+        TopicPartition(topic.name, partition.id): partition.leader for topic in shown for partition in topic.partitions
+    }
     sizes, failures = query_sizes(admin, leaders) if with_sizes else (None, ())
     if not shown and is_on_terminal():
         lines = views.no_topic(expression, (row.name for row in admin.list_topics()))
@@ -72,7 +74,7 @@ def _compacted_topics(admin: Admin, topics: Iterable[Topic]) -> set[str]:
 
 def _listing_data(topic: Topic, sizes: views.Sizes) -> dict[str, object]:
     (listing,) = listing_data([TopicListing(topic.name, topic.id, topic.internal)])
-    total = size_cells.total_size([sizes[topic.name, partition.id] for partition in topic.partitions])
+    total = size_cells.total_size([sizes[TopicPartition(topic.name, partition.id)] for partition in topic.partitions])
     counts = {
         "partitionCount": len(topic.partitions),
         "replicationFactor": min((len(partition.replicas) for partition in topic.partitions), default=0) or None,

@@ -57,6 +57,6 @@ def _leader_bytes(
             failed[broker] = Refused(ErrorCode.NETWORK_EXCEPTION, unreachable.message)
         else:
             replicas = (replica for directory in directories for replica in directory.replicas if not replica.future)
-            sizes = {(replica.topic, replica.partition): replica.size for replica in replicas}
+            sizes = {TopicPartition(replica.topic, replica.partition): replica.size for replica in replicas}
             stored |= {key: size for key, size in sizes.items() if leaders.get(key) == broker}
     return stored

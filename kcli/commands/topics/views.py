@@ -39,7 +39,7 @@ def topic_table(topics: Sequence[Topic], sizes: Sizes | None, compacted: Collect
     for topic in topics:
         row = [topic.name, str(len(topic.partitions)), _replica_counts(topic)]
         if sizes is not None:
-            total = total_size([sizes[topic.name, partition.id] for partition in topic.partitions])
+            total = total_size([sizes[TopicPartition(topic.name, partition.id)] for partition in topic.partitions])
             row += topic_cells(total, now_ms, is_compacted=topic.name in compacted)
         rows.append(row)
     return _with_status(headings, rows, [_problem_counts(topic.partitions) for topic in topics], right=range(1, 5))
@@ -68,7 +68,7 @@ def partition_table(selected: Iterable[Selected], sizes: Sizes | None, now_ms: i
         for partition in partitions:
             leader = "-" if partition.leader is None else str(partition.leader)
             row = [str(partition.id), leader, _ids(partition.replicas), _ids(partition.isr)]
-            row += () if sizes is None else partition_cells(sizes[name, partition.id], now_ms)
+            row += () if sizes is None else partition_cells(sizes[TopicPartition(name, partition.id)], now_ms)
             rows.append([name, *row] if with_topic else row)
             statuses.append(_partition_status(described, partition))
     numbers = ("PARTITION", "LEADER", "FIRST", "LAST", "SIZE")

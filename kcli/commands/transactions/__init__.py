@@ -89,7 +89,7 @@ def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
 @options.output
 def describe_producers(admin: Admin, controllers: bool, topic: str, partition: int, broker_id: int | None) -> Report:
     """Describe the producers whose state a partition keeps."""
-    producers = _producers(admin, (topic, partition), broker_id)
+    producers = _producers(admin, TopicPartition(topic, partition), broker_id)
     return Report(render.producers(producers), render.producers_data(producers))
 
 
@@ -115,7 +115,7 @@ def abort(
     dry_run: bool,
 ) -> Report:
     """Abort a transaction in one partition. This is for hanging ones, which their coordinator does not know."""
-    key = (topic, partition)
+    key = TopicPartition(topic, partition)
     if start_offset is not None:
         if not dry_run:
             # The prompt of a protected context may wait for hours, so the transaction is looked up after it.
@@ -177,7 +177,10 @@ def find_hanging(
     # A coordinator that does not answer may know these transactions: aborting them could break their atomicity.
     uncertain = [row for row in hanging if missing or row.producer.producer_id in unknown_producers]
     failed |= why_missing(missing, IDS) if uncertain else {}
-    failed |= {(row.topic, row.partition): Refused(ErrorCode.COORDINATOR_NOT_AVAILABLE, UNCERTAIN) for row in uncertain}
+    failed |= {
+        TopicPartition(row.topic, row.partition): Refused(ErrorCode.COORDINATOR_NOT_AVAILABLE, UNCERTAIN)
+        for row in uncertain
+    }
     hanging = tuple(row for row in hanging if row not in uncertain)
     return Report(render.hanging(hanging), render.hanging_data(hanging, failed), unknown.error_lines(failed))
 
@@ -217,7 +220,7 @@ def _partitions(
     admin: Admin, broker: int | None, topic: str | None, partition: int | None
 ) -> tuple[TopicPartition, ...]:
     if topic is not None and partition is not None:
-        return ((topic, partition),)
+        return (TopicPartition(topic, partition),)
     topics = admin.describe_topics(None if topic is None else [topic])
     if topic is not None and not topics:
         raise Failure("Failed to describe 1 topics: This server does not host this topic-partition.")
@@ -226,7 +229,7 @@ def _partitions(
 
 def _producers(admin: Admin, key: TopicPartition, broker: int | None) -> tuple[ActiveProducer, ...]:
     replica = "leader" if broker is None else f"broker {broker}"
-    with _explain_failure(f"describe producers for partition {key[0]}-{key[1]} on {replica}"):
+    with _explain_failure(f"describe producers for partition {key} on {replica}"):
         answer = admin.describe_producers([key], broker)[key]
         if isinstance(answer, Refused):
             raise answer

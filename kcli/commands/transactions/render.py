@@ -37,7 +37,7 @@ def description(transaction: Transaction, now_ms: int) -> str:
         "CurrentTransactionStartTimeMs", "TransactionDurationMs", "TopicPartitions",
     )  # fmt: skip
     times = (NONE, NONE) if transaction.start_ms is None else (transaction.start_ms, now_ms - transaction.start_ms)
-    partitions = ",".join(f"{topic}-{index}" for topic, index in transaction.partitions)
+    partitions = ",".join(str(key) for key in transaction.partitions)
     first_cells = (
         transaction.coordinator,
         transaction.id,

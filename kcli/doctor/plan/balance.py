@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import CORDONED_LOG_DIRS
 from kcli.doctor.model import NOTE, WARNING, Fact, Finding, Snapshot
 from kcli.doctor.plan.layout import replica_layout
@@ -78,7 +79,7 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
         yield Finding("racks", WARNING, message, {"brokers": without_rack}, advice)
     if len({*rack_of.values()}) < 2:
         return
-    moving = {(row.topic.name, partition) for row in snapshot.topics or () for partition in row.moves}
+    moving = {TopicPartition(row.topic.name, partition) for row in snapshot.topics or () for partition in row.moves}
     rack_counts = {
         key: len({rack_of.get(broker) or broker for broker in row.replicas})
         for key, row in snapshot.partitions

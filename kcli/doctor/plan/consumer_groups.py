@@ -209,7 +209,7 @@ def _lost_records(group: GroupProgress, rows: Iterable[UnreadPartition]) -> Iter
         facts: dict[str, Fact] = {
             "group": Name(group.group),
             "count": sum(row.start - row.committed for row in lost),
-            "partitions": partition_names((row.topic, row.partition) for row in lost),
+            "partitions": partition_names(TopicPartition(row.topic, row.partition) for row in lost),
         }
         message = "Group {group} has missed {count record} that were deleted before it read them: {partitions}."
         advice = (
@@ -249,7 +249,7 @@ def _displaced_records(
     """Unread records that will be deleted when a little more is written, because of retention.bytes."""
     nearly_full = []
     for row in rows:
-        partition = row.topic, row.partition
+        partition = TopicPartition(row.topic, row.partition)
         limit = _limit(snapshot, row.topic, "retention.bytes")
         if limit is not None and partition in sizes and row.start <= row.committed < row.end:
             bytes_left = limit - sizes[partition] * (row.end - row.committed) // (row.end - row.start)
@@ -272,7 +272,7 @@ def _partition_sizes(snapshot: Snapshot) -> dict[TopicPartition, int]:
     sizes: dict[TopicPartition, int] = {}
     for directories in snapshot.directories.values():
         for replica in (replica for directory in directories for replica in directory.replicas):
-            partition = replica.topic, replica.partition
+            partition = TopicPartition(replica.topic, replica.partition)
             sizes[partition] = max(replica.size, sizes.get(partition, 0))
     return sizes
 

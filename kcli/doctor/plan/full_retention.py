@@ -67,7 +67,7 @@ def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPar
     """The size to which each partition grows. One that is compacted, unlimited or not in `rates` keeps its size."""
     full_sizes = dict(sizes)
     for key, rate in rates.items():
-        settings = snapshot.topic_settings.get(key[0], {})
+        settings = snapshot.topic_settings.get(key.topic, {})
         if rate and "compact" not in (settings.get("cleanup.policy") or "") and (limits := _limits(settings)):
             max_ms, max_bytes = limits
             bounds = [bound for bound in (rate * max_ms // 1000, max_bytes) if bound >= 0]
@@ -79,7 +79,7 @@ def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> 
     """The brokers that run out of space; if none does, a loss of a broker or rack that the others cannot bear."""
     needs, topic_sizes = Counter[int](), Counter[str]()
     for key, replicas in layout.partitions.items():
-        topic_sizes[key[0]] += sizes.get(key, 0) * len(replicas)
+        topic_sizes[key.topic] += sizes.get(key, 0) * len(replicas)
         for broker in replicas:
             needs[broker] += sizes.get(key, 0)
     facts: dict[str, Fact] = {"topics": names(topic for topic, size in topic_sizes.most_common(NAMED_TOPICS) if size)}

@@ -8,8 +8,8 @@ from kcli.doctor.model import Name
 
 def partition_names(partitions: Iterable[TopicPartition]) -> list[Name]:
     """The names of partitions as Kafka writes them, such as orders-0. Those of internal topics come last."""
-    in_order = sorted(partitions, key=lambda partition: (partition[0].startswith("__"), partition))
-    return [Name(f"{topic}-{index}") for topic, index in in_order]
+    in_order = sorted(partitions, key=lambda partition: (partition.topic.startswith("__"), partition))
+    return [Name(str(key)) for key in in_order]
 
 
 def names(texts: Iterable[str]) -> list[Name]:

@@ -102,7 +102,7 @@ def _refusing_writes(snapshot: Snapshot) -> Iterator[tuple[TopicPartition, Parti
     min_isr = {topic.topic.name: topic.min_isr for topic in snapshot.topics or ()}
     for key, partition in snapshot.partitions:
         is_known = partition.leader not in snapshot.unreachable  # otherwise `offline` reports it
-        if is_known and len(partition.isr) < min(min_isr[key[0]], len(partition.replicas)):
+        if is_known and len(partition.isr) < min(min_isr[key.topic], len(partition.replicas)):
             yield key, partition
 
 
@@ -215,7 +215,7 @@ def _has_one_replica(topic: TopicDescription) -> bool:
 def _unhealthy(snapshot: Snapshot, condition: str) -> Iterator[tuple[TopicPartition, Partition]]:
     for topic in snapshot.topics or ():
         for partition in plan.unhealthy_partitions(topic, (condition,), snapshot.alive):
-            yield (topic.topic.name, partition.id), partition
+            yield TopicPartition(topic.topic.name, partition.id), partition
 
 
 def _set_min_isr(topics: Iterable[str], min_isr: int) -> tuple[tuple[str, ...], ...]:

@@ -29,7 +29,7 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
         target = [broker for broker in move.replicas if broker not in move.removing]
         awaited = awaited_replicas(snapshot.release, replicas_if_cancelled(move), target)
         if dead_brokers := tuple(sorted({*move.adding, *awaited} - snapshot.alive)):
-            blocked[dead_brokers].append((move.topic, move.partition))
+            blocked[dead_brokers].append(move.key)
     for brokers, partitions in blocked.items():
         message = "Reassignments cannot finish because {brokers broker} is not alive: {partitions}."
         facts: dict[str, Fact] = {"brokers": brokers, "partitions": partition_names(partitions)}
@@ -70,7 +70,9 @@ def transactions(snapshot: Snapshot) -> Iterator[Finding]:
         message = "Hanging transactions, open for up to {oldest}, hold up readers of committed records: {partitions}."
         facts: dict[str, Fact] = {
             "oldest": Duration(max(transaction.minutes for transaction in hanging) * MINUTE_MS),
-            "partitions": partition_names({(transaction.topic, transaction.partition) for transaction in hanging}),
+            "partitions": partition_names(
+                {TopicPartition(transaction.topic, transaction.partition) for transaction in hanging}
+            ),
         }
         commands = tuple(
             (

@@ -20,7 +20,9 @@ def unused(snapshot: Snapshot) -> Iterator[Finding]:
         facts: dict[str, Fact] = {"days": UNUSED_DAYS, "topics": names(sorted(old))}
         if are_sizes_known(snapshot):
             layout = replica_layout(snapshot)
-            sizes = (size * len(layout.partitions.get(key, ())) for key, size in layout.sizes.items() if key[0] in old)
+            sizes = (
+                size * len(layout.partitions.get(key, ())) for key, size in layout.sizes.items() if key.topic in old
+            )
             message, facts = f"{message} Their replicas take {{size}}.", {**facts, "size": ByteSize(sum(sizes))}
         advice = f"Ask their owners. {UNKNOWN_READERS} Producers choose the timestamps of records."
         yield Finding("unused", NOTE, message, facts, advice)

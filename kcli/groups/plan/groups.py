@@ -29,7 +29,9 @@ def incomplete_list_errors(errors: Mapping[FailedItem, Refused], what: str = "gr
     """Errors that say why groups (or `what`) may be missing in a list: their coordinator is down, or has no leader."""
     no_leader = f"{what} may be missing because their coordinator has no leader"
     return {
-        item: Refused(error.code, no_leader if isinstance(item, tuple) else f"{what} may be missing. {error.message}")
+        item: Refused(
+            error.code, no_leader if isinstance(item, TopicPartition) else f"{what} may be missing. {error.message}"
+        )
         for item, error in errors.items()
     }
 
@@ -95,7 +97,9 @@ def parse_scopes(texts: Iterable[str]) -> tuple[Scope, ...]:
 def partitions_in(scopes: Iterable[Scope], topics: Iterable[Topic]) -> tuple[TopicPartition, ...]:
     """All partitions in these scopes, each once. Scopes with whole topics need the existing `topics`."""
     all_partitions = {topic.name: tuple(partition.id for partition in topic.partitions) for topic in topics}
-    rows = [(topic, index) for topic, indexes in scopes for index in indexes or all_partitions.get(topic, ())]
+    rows = [
+        TopicPartition(topic, index) for topic, indexes in scopes for index in indexes or all_partitions.get(topic, ())
+    ]
     return tuple(dict.fromkeys(rows))
 
 

@@ -83,11 +83,11 @@ def parse_csv(text: str, file_name: str, groups: Sequence[str]) -> dict[str, Pla
             group, topic, partition_text, offset_text = row if width == 4 else (groups[0], *row)
             if not LEGAL.fullmatch(topic):
                 raise Failure(f"{place}, column {width - 2} (topic): '{topic}' is not the name of a topic")
-            partition = (topic, _parse_number(partition_text, place, width - 1, "partition", 31))
+            partition = TopicPartition(topic, _parse_number(partition_text, place, width - 1, "partition", 31))
             offset = _parse_number(offset_text, place, width, "offset", 63)
             plan = plans.setdefault(group, {})
             if partition in plan:
-                raise Failure(f"{place}: {topic}-{partition[1]} is in the file twice")
+                raise Failure(f"{place}: {topic}-{partition.partition} is in the file twice")
             plan[partition] = offset
     except csv.Error as error:
         raise Failure(f"{file_name}, line {reader.line_num}: {error}") from error

@@ -75,7 +75,7 @@ def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[Topic
         if limited[partition] != offset:
             comparison = "higher than latest" if offset > end else "lower than earliest"
             messages[partition] = (
-                f"New offset ({offset}) is {comparison} offset for topic partition {partition[0]}-{partition[1]}. "
+                f"New offset ({offset}) is {comparison} offset for topic partition {partition}. "
                 f"Value will be set to {limited[partition]}."
             )
     return limited, messages
@@ -88,7 +88,7 @@ def shift_offsets(
     plan = {}
     for partition in partitions:
         if partition not in committed:
-            name = f"{partition[0]}-{partition[1]}"
+            name = str(partition)
             raise Usage(f"Cannot shift offset for partition {name} since there is no current committed offset")
         plan[partition] = committed[partition].offset + by
     return plan
@@ -108,7 +108,7 @@ def skipped_records(
     skipped: dict[str, dict[TopicPartition, int]] = {}
     for group, rows in plans.items():
         for row in rows:
-            partition = (row.topic, row.partition)
+            partition = TopicPartition(row.topic, row.partition)
             next_offset = max(starts.get(partition, row.new_offset), row.current.offset if row.current else 0)
             if row.new_offset > next_offset:
                 skipped.setdefault(group, {})[partition] = row.new_offset - next_offset

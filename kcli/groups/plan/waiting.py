@@ -69,7 +69,7 @@ def obstacle_to_stability(group: GroupState, members: int | None) -> str | None:
 
 def obstacle_in_assignment(group: GroupState, subscribed: Iterable[TopicPartition]) -> str | None:
     """Which partitions have no owner. A cooperative group is stable even between the two rounds of its rebalance."""
-    unowned = [f"{topic}-{index}" for topic, index in subscribed if (topic, index) not in group.owned_partitions]
+    unowned = [str(key) for key in subscribed if key not in group.owned_partitions]
     members = count_of(len(group.client_ids), "member")
     return f"it is {group.state} with {members}, but no member owns {few_of(unowned)}" if unowned else None
 

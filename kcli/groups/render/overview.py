@@ -77,8 +77,8 @@ def overview_data(overview: GroupOverview) -> dict[str, object]:
     if partitions is not None:
         data["offsets"] = [
             {
-                "topic": row.key[0],
-                "partition": row.key[1],
+                "topic": row.key.topic,
+                "partition": row.key.partition,
                 "offset": row.offset,
                 "logEndOffset": row.end,
                 "lag": row.lag,
@@ -104,7 +104,9 @@ def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[st
 
 def _partition_table(group: Group, partitions: Sequence[PartitionRow]) -> list[str]:
     headings = ["TOPIC", "PARTITION", "START" if group.type == SHARE_TYPE else "COMMITTED", "END", "LAG"]
-    rows = [[row.key[0], str(row.key[1]), *map(_number, (row.offset, row.end, row.lag))] for row in partitions]
+    rows = [
+        [row.key.topic, str(row.key.partition), *map(_number, (row.offset, row.end, row.lag))] for row in partitions
+    ]
     optional_columns = {
         "CLIENT": [", ".join(map(_client, row.members)) for row in partitions],
         "STATUS": [_status(group, row) for row in partitions],

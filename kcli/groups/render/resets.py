@@ -72,7 +72,7 @@ def skipped_record_notes(skipped: Mapping[str, Mapping[TopicPartition, int]]) ->
     """Explains for each group that it goes to the end of partitions; Kafka's tool only calls these empty."""
     return tuple(
         f"{group}: no record has that timestamp or a later one, so {sum(rows.values())} unread record(s) are skipped: "
-        + few_of([f"{topic}-{index}" for topic, index in rows])
+        + few_of([str(key) for key in rows])
         for group, rows in skipped.items()
     )
 
@@ -81,7 +81,13 @@ def reset_preview(plans: Plans, *, as_table: bool = False) -> list[str]:
     """What groups would skip or read again: a line for each partition, and the total."""
     all_resets = [(group, reset) for group, resets in plans.items() for reset in resets]
     rows = [
-        PreviewRow(group, (reset.topic, reset.partition), _offset(reset.current), reset.new_offset, _effect(reset))
+        PreviewRow(
+            group,
+            TopicPartition(reset.topic, reset.partition),
+            _offset(reset.current),
+            reset.new_offset,
+            _effect(reset),
+        )
         for group, reset in all_resets
     ]
     skipped = count_with_s(sum(reset.skipped for _, reset in all_resets), "record")
@@ -93,10 +99,12 @@ def reset_preview(plans: Plans, *, as_table: bool = False) -> list[str]:
 def preview_lines(rows: Sequence[PreviewRow], *, as_table: bool) -> list[str]:
     """A table has the column GROUP only if there are several."""
     if not as_table:
-        return [f"{group}  {key[0]}-{key[1]}: {old} -> {new}, {effect}" for group, key, old, new, effect in rows]
+        return [f"{group}  {key}: {old} -> {new}, {effect}" for group, key, old, new, effect in rows]
     first = 0 if len({row.group for row in rows}) > 1 else 1
     headings = ("GROUP", "TOPIC", "PARTITION", "OFFSET", "NEW-OFFSET", "EFFECT")[first:]
-    cells = [(group, key[0], str(key[1]), old, str(new), effect)[first:] for group, key, old, new, effect in rows]
+    cells = [
+        (group, key.topic, str(key.partition), old, str(new), effect)[first:] for group, key, old, new, effect in rows
+    ]
     return table_lines(headings, cells, right=range(2 - first, 5 - first))
 
 
@@ -115,16 +123,16 @@ def _effect(reset: OffsetReset) -> str:
 def undo_preview(current: Offsets, restored: Offsets) -> list[str]:
     """What an undo does, with a line for each partition."""
     return [
-        f"{group}  {topic}-{index}: {_offset(current[group][topic, index])} -> {_offset(offset)}"
+        f"{group}  {key}: {_offset(current[group][key])} -> {_offset(offset)}"
         for group, offsets in restored.items()
-        for (topic, index), offset in sorted(offsets.items())
+        for key, offset in sorted(offsets.items())
     ]
 
 
 def planned_offsets(current: Offsets, restored: Offsets) -> list[str]:
     """The changes of an undo, for its dry run."""
     return [
-        f"set the offset of {group} in {key[0]}-{key[1]} from {_offset(current[group][key])} to {_offset(offset)}"
+        f"set the offset of {group} in {key} from {_offset(current[group][key])} to {_offset(offset)}"
         for group, offsets in restored.items()
         for key, offset in sorted(offsets.items())
         if offset != current[group][key]
@@ -154,7 +162,7 @@ def _recorded(
 ) -> str:
     """The change of a partition's offset, as far as the journal has it."""
     change = f"{_offset(former)} -> {_offset(new[key])}" if key in new else f"was {_offset(former)}"
-    return f"{key[0]}-{key[1]} {change}"
+    return f"{key} {change}"
 
 
 def plan_data(plans: Plans) -> list[dict[str, object]]:
@@ -210,7 +218,7 @@ def parse_offset_rows(rows: Iterable[Document]) -> Offsets:
         committed = (
             None if row["offset"] is None else CommittedOffset(row["offset"], row["leaderEpoch"], row["metadata"])
         )
-        offsets.setdefault(row["group"], {})[row["topic"], row["partition"]] = committed
+        offsets.setdefault(row["group"], {})[TopicPartition(row["topic"], row["partition"])] = committed
     return offsets
 
 

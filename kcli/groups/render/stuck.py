@@ -127,5 +127,5 @@ def cause_name(stuck: StuckPartition) -> str:
 
 
 def _named_message(stuck: StuckPartition, format_count: Callable[[int], str] = str) -> str:
-    topic, index = stuck.place.partition
-    return message(stuck, f"'{printable(stuck.place.group)}'", f"{topic}-{index}", format_count(stuck.place.lag))
+    place = stuck.place
+    return message(stuck, f"'{printable(place.group)}'", str(place.partition), format_count(place.lag))

@@ -185,7 +185,7 @@ class Topics(SettingsKind):
 def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
     """The running reassignments. A user who has rights only on topics sees none, and cannot move replicas either."""
     try:
-        return {(move.topic, move.partition): move for move in admin.list_partition_reassignments()}
+        return {move.key: move for move in admin.list_partition_reassignments()}
     except Refused as refused:
         if refused.code not in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION):
             raise
@@ -195,7 +195,9 @@ def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
 def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str:
     """The number of replicas without those that are still being copied."""
     counts = {
-        len(move.replicas) - len(move.adding) if (move := moves.get((topic.name, row.id))) else len(row.replicas)
+        len(move.replicas) - len(move.adding)
+        if (move := moves.get(TopicPartition(topic.name, row.id)))
+        else len(row.replicas)
         for row in topic.partitions
     }
     if 0 in counts:

@@ -90,7 +90,7 @@ def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) ->
     """The cost for each topic."""
     by_topic = dict[str, list[TopicPartition]]()
     for key in moves:
-        by_topic.setdefault(key[0], []).append(key)
+        by_topic.setdefault(key.topic, []).append(key)
     costs = {}
     for topic, keys in by_topic.items():
         copies = {key: count for key in keys if (count := len({*moves[key]} - {*layout.partitions[key]}))}

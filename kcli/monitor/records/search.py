@@ -92,8 +92,8 @@ class RecordSearch:
         """Those to read, and the names of those without a leader."""
         topic, partition = self._selection.topic, self._selection.partition
         keys = source.partitions([topic], () if partition is None else [partition])
-        left_out = [f"{topic}-{index}" for _, index in keys if index in self._leaderless]
-        return [key for key in keys if key[1] not in self._leaderless], left_out
+        left_out = [str(key) for key in keys if key.partition in self._leaderless]
+        return [key for key in keys if key.partition not in self._leaderless], left_out
 
     def _search(self, source: RangeSource, total: int, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         search = MatchSearch(source, ranges, self._limit, self._matching, backwards=self._selection.order == NEWEST)

@@ -20,8 +20,7 @@ def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]
     """One group with its partitions and its members."""
     described = state.poll.groups.get(group_lag.group)
     members = [
-        f"{member.client_id} at {member.host}: "
-        + (", ".join(f"{topic}-{index}" for topic, index in member.assignment) or "no partitions")
+        f"{member.client_id} at {member.host}: " + (", ".join(str(key) for key in member.assignment) or "no partitions")
         for member in (described.members if described else ())
     ]
     unlimited, shown = window._replace(lines=None), group_lag._replace(group=printable(group_lag.group))

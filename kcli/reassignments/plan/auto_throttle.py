@@ -83,11 +83,11 @@ def lagging_brokers(topics: Iterable[Topic], before: ReplicaSizes, after: Replic
         for partition in topic.partitions:
             if partition.leader is None:
                 continue
-            leader_growth = _growth((topic.name, partition.id, partition.leader), before, after)
+            leader_growth = _growth(ReplicaKey(topic.name, partition.id, partition.leader), before, after)
             if not leader_growth:
                 continue
             for follower in {*partition.isr} - {partition.leader}:
-                if (growth := _growth((topic.name, partition.id, follower), before, after)) is not None:
+                if (growth := _growth(ReplicaKey(topic.name, partition.id, follower), before, after)) is not None:
                     appended[follower] += leader_growth
                     missed[follower] += leader_growth - growth
     return sorted(
@@ -107,13 +107,13 @@ def busiest_copy_rate(copies: Collection[Copy], before: ReplicaSizes, after: Rep
     copied = Counter[Link]()
     for copy in copies:
         for broker in copy.destinations:
-            replica = (*copy.key, broker)
+            replica = ReplicaKey(*copy.key, broker)
             growth = max(0, after.sizes.get(replica, 0) - before.sizes.get(replica, 0))
             copied[broker, "receives"] += growth
             if copy.leader is not None:
                 copied[copy.leader, "sends"] += growth
         for broker in copy.relocating:
-            replica = (*copy.key, broker)
+            replica = ReplicaKey(*copy.key, broker)
             # A copy that is complete has taken the place of its replica.
             size = after.futures.get(replica, after.sizes.get(replica, 0) if replica in before.futures else 0)
             copied[broker, "relocates"] += max(0, size - before.futures.get(replica, 0))

@@ -18,13 +18,13 @@ def check_plan(plan: ReassignmentPlan) -> None:
         raise Failure("Partition reassignment list cannot be empty")
     if not all(target.replicas for target in plan.targets):
         raise Failure("Partition replica list cannot be empty")
-    keys = [target[:2] for target in plan.targets]
+    keys = [target.key for target in plan.targets]
     if len({*keys}) < len(keys):
         repeated = sorted(key for key, count in Counter(keys).items() if count > 1)
-        names = ",".join(f"{topic}-{partition}" for topic, partition in repeated)
+        names = ",".join(str(key) for key in repeated)
         raise Failure(f"Partition reassignment contains duplicate topic partitions: {names}")
     problems = ". ".join(
-        f"{target.topic}-{target.partition} contains multiple entries for {_repeated(target.replicas)}"
+        f"{target.key} contains multiple entries for {_repeated(target.replicas)}"
         for target in plan.targets
         if len({*target.replicas}) < len(target.replicas)
     )
@@ -90,14 +90,14 @@ def changed_partitions(
 
 def stale_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
     """The failure for the result of `changed_partitions`."""
-    lines = [f"{key[0]}-{key[1]}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
+    lines = [f"{key}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
     message = "\n".join(["The cluster has changed since this plan was made", *few_lines(lines, MAX_LINES)])
     return Failure(message, "Make a new plan, or execute this one with --force.")
 
 
 def conflicting_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
     """The failure for partitions that move elsewhere, each with its planned replicas and its actual destination."""
-    lines = [f"{key[0]}-{key[1]} is moving to {_ids(actual)}, not to {_ids(planned)}" for key, planned, actual in rows]
+    lines = [f"{key} is moving to {_ids(actual)}, not to {_ids(planned)}" for key, planned, actual in rows]
     message = "\n".join(["Another reassignment conflicts with this plan", *few_lines(lines, MAX_LINES)])
     return Failure(message, "Wait for it, or cancel it; --force continues in spite of it.")
 

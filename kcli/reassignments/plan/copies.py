@@ -214,6 +214,6 @@ def enough_throttle(copies: Iterable[Copy], at_least: int = 0) -> str:
 def _write_rates(copies: Sequence[Copy]) -> str:
     def describe(copy: Copy) -> str:
         replicas = f" for each of {len(copy.destinations)} new replicas" if len(copy.destinations) > 1 else ""
-        return f"{copy.key[0]}-{copy.key[1]} grows by {format_size(copy.write_rate)}/s{replicas}"
+        return f"{copy.key} grows by {format_size(copy.write_rate)}/s{replicas}"
 
     return few_of([describe(copy) for copy in copies], most=MAX_NAMED)

@@ -5,6 +5,7 @@ from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
+from kcli.client.model.moves import ReplicaKey
 from kcli.reassignments.plan.disk_order import Directory, DiskSpace, FullDisk, disk_spaces, open_paths, replica_places
 from kcli.reassignments.plan.observation import Observation
 
@@ -44,9 +45,9 @@ class CopiesInFlight(NamedTuple):
 def partition_sizes(cluster: Observation) -> dict[TopicPartition, int]:
     """The bytes of each partition's largest replica, apart from those that are still being copied."""
     sizes = dict[TopicPartition, int]()
-    for (topic, partition, broker), (_, size) in replica_places(cluster.log_dirs).items():
-        key = (topic, partition)
-        if key not in cluster.moves or broker not in cluster.moves[key].adding:
+    for replica, (_, size) in replica_places(cluster.log_dirs).items():
+        key = replica.key
+        if key not in cluster.moves or replica.broker not in cluster.moves[key].adding:
             sizes[key] = max(size, sizes.get(key, 0))
     return sizes
 
@@ -57,13 +58,13 @@ def copies_in_flight(cluster: Observation, sizes: Mapping[TopicPartition, int]) 
     unseen = Counter[Directory]()
     for key, move in cluster.moves.items():
         for broker in move.adding:
-            if (*key, broker) in places:
-                path, copied = places[*key, broker]
+            if ReplicaKey(*key, broker) in places:
+                path, copied = places[ReplicaKey(*key, broker)]
                 lacking[broker, path][key] = max(0, sizes.get(key, 0) - copied)
             else:
                 unseen.update({(broker, path): sizes.get(key, 0) for path in open_paths(cluster.log_dirs, broker)})
-    for (topic, partition, broker), (path, copied) in replica_places(cluster.log_dirs, future=True).items():
-        lacking[broker, path][topic, partition] = max(0, sizes.get((topic, partition), 0) - copied)
+    for replica, (path, copied) in replica_places(cluster.log_dirs, future=True).items():
+        lacking[replica.broker, path][replica.key] = max(0, sizes.get(replica.key, 0) - copied)
     spaces = {
         directory: space._replace(used=space.used + sum(lacking.get(directory, {}).values()))
         for directory, space in disk_spaces(cluster.log_dirs).items()

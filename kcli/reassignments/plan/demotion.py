@@ -46,7 +46,7 @@ def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: 
     """A sentence for each reason why these brokers, or those that were demoted earlier, lead after the plan."""
     names = defaultdict[str, list[str]](list)
     for key, replicas in sorted(after.partitions.items()):
-        name = f"{key[0]}-{key[1]}"
+        name = str(key)
         if not demoted.isdisjoint(replicas[:1]) and (obstacle := _obstacle(after, key, demoted)):
             names[f"The leader cannot change, because {obstacle}"].append(name)
         elif replicas[:1] != before.partitions[key][:1] and replicas[0] in after.policy.demoted:
@@ -89,7 +89,7 @@ def _successors(layout: ReplicaLayout, key: TopicPartition, demoted: Set[int]) -
     in_sync = [broker for broker in replicas if broker in layout.isr.get(key, replicas) and broker in layout.brokers]
     candidates = [broker for broker in in_sync if broker not in demoted]
     candidates = [broker for broker in candidates if broker not in layout.policy.demoted] or candidates
-    rule = layout.policy.rules.get(key[0])
+    rule = layout.policy.rules.get(key.topic)
     return [broker for broker in (rule.leaders if rule else ()) if broker in candidates][:1] or candidates
 
 

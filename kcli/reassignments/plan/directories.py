@@ -2,6 +2,7 @@
 
 from collections import Counter, defaultdict
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, LogDirectory, StoredReplica, TargetReplicas
 from kcli.reassignments.model import Disk, Moves, ReplicaLayout
 from kcli.reassignments.plan.disk_order import Directory, DiskOrder, order_by_disks
@@ -71,7 +72,11 @@ def layout_after(layout: ReplicaLayout, order: DiskOrder) -> ReplicaLayout:
             broker_growth[broker] += layout.sizes.get(use.target.key, 0) * (1 if broker in after else -1)
 
     def changed(broker: int, directory: LogDirectory) -> LogDirectory:
-        staying = [row for row in directory.replicas if broker in moves.get((row.topic, row.partition), (broker,))]
+        staying = [
+            row
+            for row in directory.replicas
+            if broker in moves.get(TopicPartition(row.topic, row.partition), (broker,))
+        ]
         place = (broker, directory.path)
         free = directory.usable_bytes - directory_growth[place]
         return directory._replace(replicas=(*staying, *arrivals[place]), usable_bytes=free)

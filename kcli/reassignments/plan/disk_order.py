@@ -71,9 +71,9 @@ class DiskOrder(NamedTuple):
         """Raise Failure if a move is blocked, with the directory that lacks the most room."""
         if not self.blocked:
             return
-        (topic, partition), disk = max(self.blocked.items(), key=lambda row: row[1].needed / row[1].capacity)
+        key, disk = max(self.blocked.items(), key=lambda row: row[1].needed / row[1].capacity)
         raise Failure(
-            f"The plan has no safe order: with {topic}-{partition}, {disk.describe(max_disk)}",
+            f"The plan has no safe order: with {key}, {disk.describe(max_disk)}",
             "Nothing has moved. Make room on that disk, make another plan, or raise --max-disk.",
         )
 
@@ -125,7 +125,7 @@ def disk_spaces(log_dirs: LogDirs) -> dict[Directory, DiskSpace]:
 def replica_places(log_dirs: LogDirs, *, future: bool = False) -> dict[ReplicaKey, tuple[str, int]]:
     """The directory and the size of each replica; with `future`, of the copies between directories."""
     return {
-        (stored.topic, stored.partition, broker): (directory.path, stored.size)
+        ReplicaKey(stored.topic, stored.partition, broker): (directory.path, stored.size)
         for broker in log_dirs
         for directory in _online_disks(log_dirs, broker)
         for stored in directory.replicas
@@ -203,7 +203,7 @@ def disk_uses(
         size = sizes.get(key, 0)
         arrivals, departures = dict[Directory, int](), dict[Directory, int]()
         for broker in replicas[key]:
-            path, stored_size = places.get((*key, broker), (only_disk.get(broker, ANY), size))
+            path, stored_size = places.get(ReplicaKey(*key, broker), (only_disk.get(broker, ANY), size))
             if path != ANY and paths.get(broker) not in (ANY, path):
                 departures[broker, path] = stored_size
                 if broker in paths and size:

@@ -84,7 +84,7 @@ class _Disks:
 
 
 def _sizes(directory: LogDirectory) -> dict[TopicPartition, int]:
-    return {(replica.topic, replica.partition): replica.size for replica in directory.replicas}
+    return {TopicPartition(replica.topic, replica.partition): replica.size for replica in directory.replicas}
 
 
 def drain_directories(
@@ -105,7 +105,7 @@ def drain_directories(
     leaving = [(size, key, path) for path in paths for key, size in disks.replicas[path].items()]
     for size, key, path in sorted(leaving, key=lambda replica: (-replica[0], replica[1])):
         if (destination := disks.emptiest(size)) is None:
-            message = f"No other log directory of broker {broker} has room for {key[0]}-{key[1]} ({format_size(size)})"
+            message = f"No other log directory of broker {broker} has room for {key} ({format_size(size)})"
             raise Failure(message, "To move its replicas to other brokers:", command=whole_broker)
         disks.move(key, path, destination)
     return disks.moves()
@@ -143,7 +143,7 @@ def _best_step(disks: _Disks, topics: Collection[str] | None, max_bytes: float, 
         best_peak = disks.fill(source, -NEGLIGIBLE_BYTES)
         best_step = None
         for key, size in disks.replicas[source].items():
-            is_allowed = size <= max_bytes and (topics is None or key[0] in topics)
+            is_allowed = size <= max_bytes and (topics is None or key.topic in topics)
             if is_allowed and disks.fill(source, -size) < best_peak and (destination := disks.emptiest(size)):
                 peak = max(disks.fill(source, -size), disks.fill(destination, size))
                 if peak < best_peak:

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, TargetReplicas, ThrottleClaim
 from kcli.errors import Failure
 
@@ -29,7 +30,7 @@ def parse_plan(document: Mapping[str, Any]) -> ReassignmentPlan:
     return ReassignmentPlan(
         parse_targets(document),
         document.get("cluster_id"),
-        {(row["topic"], row["partition"]): tuple(row["replicas"]) for row in former},
+        {TopicPartition(row["topic"], row["partition"]): tuple(row["replicas"]) for row in former},
         parse_cordons(document.get("cordons", {})),
         topic_ids=document.get("topic_ids", {}),
         max_disk=document.get("max_disk"),

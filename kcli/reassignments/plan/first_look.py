@@ -3,7 +3,14 @@
 from collections.abc import Collection, Iterable
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ALL_LOG_DIRS, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
+from kcli.client.model.moves import (
+    ALL_LOG_DIRS,
+    Cordons,
+    ReassignmentPlan,
+    RecordedReassignment,
+    ReplicaKey,
+    TargetReplicas,
+)
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan import checks, disk_order, entries
 from kcli.reassignments.plan.controller_rules import find_obstacle
@@ -89,7 +96,7 @@ def _relocating_elsewhere(targets: Iterable[TargetReplicas], cluster: Observatio
         target.key
         for target in targets
         for broker, path in target.directories.items()
-        if futures.get((*target.key, broker), (path, 0))[0] != path
+        if futures.get(ReplicaKey(*target.key, broker), (path, 0))[0] != path
     }
 
 

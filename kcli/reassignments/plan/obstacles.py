@@ -132,7 +132,7 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
 
 
 def _partitions(keys: Collection[TopicPartition]) -> str:
-    return few_of([f"{topic}-{partition}" for topic, partition in sorted(keys)], most=MAX_NAMED)
+    return few_of([str(key) for key in sorted(keys)], most=MAX_NAMED)
 
 
 def _brokers(brokers: Collection[int]) -> str:

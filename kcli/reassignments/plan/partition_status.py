@@ -18,11 +18,17 @@ LogDirs = Mapping[int, tuple[LogDirectory, ...] | None]  # by broker; None for o
 
 
 def replicas_by_partition(topics: Iterable[Topic]) -> dict[TopicPartition, Replicas]:
-    return {(name, partition.id): partition.replicas for name, _, partitions, _ in topics for partition in partitions}
+    return {
+        TopicPartition(name, partition.id): partition.replicas
+        for name, _, partitions, _ in topics
+        for partition in partitions
+    }
 
 
 def leaders_by_partition(topics: Iterable[Topic]) -> dict[TopicPartition, int | None]:
-    return {(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions}
+    return {
+        TopicPartition(topic.name, partition.id): partition.leader for topic in topics for partition in topic.partitions
+    }
 
 
 def replicas_if_cancelled(move: Reassignment) -> Replicas:
@@ -37,11 +43,13 @@ def current_targets(
     paths: dict[int, dict[TopicPartition, str]] = {broker: {} for broker in log_dirs}
     for broker, directories in log_dirs.items():
         for path, _, stored, *_ in directories or ():
-            in_directory = {(topic, partition): path for topic, partition, _, _, future in stored if not future}
+            in_directory = {
+                TopicPartition(topic, partition): path for topic, partition, _, _, future in stored if not future
+            }
             paths[broker] = {**paths[broker], **in_directory} if paths[broker] else in_directory
     no_paths: dict[TopicPartition, str] = {}
     rows = []
-    for key in sorted({(target.topic, target.partition) for target in targets}):
+    for key in sorted({target.key for target in targets}):
         brokers = replicas[key]
         rows.append(
             TargetReplicas(*key, brokers, tuple([paths.get(broker, no_paths).get(key, ANY) for broker in brokers]))
@@ -55,7 +63,7 @@ def partition_statuses(
     replicas: Mapping[TopicPartition, Replicas],
 ) -> tuple[MoveStatus, ...]:
     """The status of each partition, in order."""
-    target_replicas = {(target.topic, target.partition): target.replicas for target in targets}
+    target_replicas = {target.key: target.replicas for target in targets}
     return tuple(
         [
             MoveStatus(
@@ -69,7 +77,7 @@ def partition_statuses(
 def log_dir_statuses(targets: Mapping[ReplicaKey, str], log_dirs: LogDirs) -> tuple[DirectoryMoveStatus, ...]:
     """The status of each replica that is to be in a certain log directory, by broker."""
     paths: dict[tuple[ReplicaKey, bool], str] = {
-        ((stored.topic, stored.partition, broker), stored.future): directory.path
+        (ReplicaKey(stored.topic, stored.partition, broker), stored.future): directory.path
         for broker, directories in log_dirs.items()
         for directory in directories or ()
         if not directory.error_code
@@ -77,16 +85,16 @@ def log_dir_statuses(targets: Mapping[ReplicaKey, str], log_dirs: LogDirs) -> tu
     }
     return tuple(
         DirectoryMoveStatus(
-            *key, path, log_dirs.get(key[2]) is not None, paths.get((key, False)), paths.get((key, True))
+            *key, path, log_dirs.get(key.broker) is not None, paths.get((key, False)), paths.get((key, True))
         )
-        for key, path in sorted(targets.items(), key=lambda item: (item[0][2], item[0][:2]))
+        for key, path in sorted(targets.items(), key=lambda item: (item[0].broker, item[0].key))
     )
 
 
 def replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
     """The bytes of each replica, without the copies that are made for moves between log directories."""
     return {
-        (stored.topic, stored.partition, broker): stored.size
+        ReplicaKey(stored.topic, stored.partition, broker): stored.size
         for broker, directories in log_dirs.items()
         for directory in directories or ()
         for stored in directory.replicas
@@ -97,7 +105,7 @@ def replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
 def future_replica_sizes(log_dirs: LogDirs) -> dict[ReplicaKey, int]:
     """The bytes of the copies that are made for moves between log directories."""
     return {
-        (stored.topic, stored.partition, broker): stored.size
+        ReplicaKey(stored.topic, stored.partition, broker): stored.size
         for broker, directories in log_dirs.items()
         for directory in directories or ()
         for stored in directory.replicas
@@ -112,11 +120,11 @@ def copy_progress(
     sizes = replica_sizes(log_dirs)
     copied = total = replicas = 0
     for move in moves:
-        key = (move.topic, move.partition)
+        key = move.key
         leader = leaders.get(key)
-        size = 0 if leader is None else sizes.get((*key, leader), 0)
+        size = 0 if leader is None else sizes.get(ReplicaKey(*key, leader), 0)
         for broker in move.adding:
-            copied += min(size, sizes.get((*key, broker), 0))
+            copied += min(size, sizes.get(ReplicaKey(*key, broker), 0))
             total += size
             replicas += 1
     return CopyProgress(copied, total, replicas)

@@ -75,7 +75,7 @@ def _too_few_replicas(
     topics = defaultdict[tuple[int, int], set[str]](set)
     for key, replicas in moves.items():
         if len(replicas) != len(layout.partitions[key]):
-            topics[len(replicas), min_isr.get(key[0], 1)].add(key[0])
+            topics[len(replicas), min_isr.get(key.topic, 1)].add(key.topic)
     for (factor, required), names in sorted(topics.items()):
         subject = f"{few_of(sorted(names), most=MAX_NAMED)} would have {count_of(factor, 'replica')}"
         if factor < required:
@@ -124,4 +124,4 @@ def copy_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas
 
 
 def _names(keys: Sequence[TopicPartition]) -> str:
-    return few_of([f"{topic}-{partition}" for topic, partition in sorted(keys)], most=MAX_NAMED)
+    return few_of([str(key) for key in sorted(keys)], most=MAX_NAMED)

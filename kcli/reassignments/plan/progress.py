@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import PlanProgress
+from kcli.client.model.moves import PlanProgress, ReplicaKey
 from kcli.reassignments.plan.auto_throttle import ReplicaSizes
 from kcli.reassignments.plan.copies import SMALL_BYTES, Copy
 
@@ -82,7 +82,7 @@ class ProgressMeter:
         """
         previous, self._moving = self._moving, {}
         for copy in moving:
-            size = None if copy.leader is None else sizes.sizes.get((*copy.key, copy.leader))
+            size = None if copy.leader is None else sizes.sizes.get(ReplicaKey(*copy.key, copy.leader))
             if size is None or not copy.receivers:
                 continue
             lacking = sum(max(0, size - self._copied_bytes(copy, broker, sizes)) for broker in copy.receivers)
@@ -98,7 +98,7 @@ class ProgressMeter:
         self._overall.add(self._last)
 
     def _copied_bytes(self, copy: Copy, broker: int, sizes: ReplicaSizes) -> int:
-        replica = (*copy.key, broker)
+        replica = ReplicaKey(*copy.key, broker)
         has_begun = replica in self._new_replica_sizes
         if replica not in sizes.sizes:
             if has_begun:

@@ -176,7 +176,7 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
 
 def missing_reason(key: TopicPartition, topic_ids: Mapping[str, str], cluster: Observation) -> str | None:
     """Why a partition of a plan does not exist any more; None if it does."""
-    topic_id, planned_id = cluster.topic_ids.get(key[0]), topic_ids.get(key[0], ZERO_ID)
+    topic_id, planned_id = cluster.topic_ids.get(key.topic), topic_ids.get(key.topic, ZERO_ID)
     if topic_id is not None and ZERO_ID not in (topic_id, planned_id) and topic_id != planned_id:
         return TOPIC_REPLACED
     if key in cluster.partitions:
@@ -309,7 +309,11 @@ class _Round:
         key = target.key
         replicas = self._cluster.partitions[key].replicas
         misplaced = self._misplaced(target)
-        futures = {broker: self._futures[*key, broker][0] for broker in misplaced if (*key, broker) in self._futures}
+        futures = {
+            broker: self._futures[ReplicaKey(*key, broker)][0]
+            for broker in misplaced
+            if ReplicaKey(*key, broker) in self._futures
+        }
         submission = self._submitted.get(key)
         is_unanswered = submission and any(self._cluster.log_dirs.get(broker) is None for broker in misplaced)
         known_places = (target.replicas, self._goal.origins.get(key, ()), self._goal.to_cancel.get(key, ()))
@@ -347,8 +351,8 @@ class _Round:
             if self._cluster.log_dirs.get(broker) == ():  # the request is all that can be done
                 is_placed = key in self._submitted and self._submitted[key].is_confirmed
             else:
-                present_path, _ = self._places.get((*key, broker), (None, 0))
-                is_placed = present_path == path and (*key, broker) not in self._futures
+                present_path, _ = self._places.get(ReplicaKey(*key, broker), (None, 0))
+                is_placed = present_path == path and ReplicaKey(*key, broker) not in self._futures
             if not is_placed:
                 brokers.add(broker)
         return brokers
@@ -375,8 +379,8 @@ class _Round:
         if key in self._cluster.moves:
             self._cancel.append(key)
         for broker in target.directories:
-            if (*key, broker) in self._futures and (*key, broker) in self._places:
-                self._cancel_relocations[*key, broker] = self._places[*key, broker][0]
+            if ReplicaKey(*key, broker) in self._futures and ReplicaKey(*key, broker) in self._places:
+                self._cancel_relocations[ReplicaKey(*key, broker)] = self._places[ReplicaKey(*key, broker)][0]
 
     def _end_cancellation(self, target: TargetReplicas) -> None:
         _, reason = self._cancelling.pop(target.key)
@@ -478,7 +482,9 @@ class _Round:
 
     def _use_now(self, moving: Collection[Copy]) -> ThrottleUse:
         """Without the brokers of which it is only unknown whether they move a replica between their directories."""
-        relocating = {broker for copy in moving for broker in copy.relocating if (*copy.key, broker) in self._futures}
+        relocating = {
+            broker for copy in moving for broker in copy.relocating if ReplicaKey(*copy.key, broker) in self._futures
+        }
         return self._use(moving)._replace(relocating=frozenset(relocating))
 
     def _other_throttles(self, own: Collection[TopicPartition]) -> OtherThrottles:

@@ -82,7 +82,7 @@ def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> 
         raise Failure(f"{refusal}: it is cordoned", "To lift the cordon:", command=_lift_cordon(successor))
     moves = Moves()
     for key, replicas in layout.partitions.items():
-        is_allowed = layout.allowed_brokers(key[0], frozenset({successor}))
+        is_allowed = layout.allowed_brokers(key.topic, frozenset({successor}))
         if is_allowed and successor not in replicas and not leaving.isdisjoint(replicas):
             first = next(broker for broker in replicas if broker in leaving)
             new_replicas = [successor if broker == first else broker for broker in replicas]
@@ -98,7 +98,9 @@ def _within_rules(
     layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]
 ) -> dict[TopicPartition, Placement]:
     allowed_brokers = cache(layout.allowed_brokers)
-    return {key: Placement(allowed_brokers(key[0], brokers), factor) for key, (brokers, factor) in placements.items()}
+    return {
+        key: Placement(allowed_brokers(key.topic, brokers), factor) for key, (brokers, factor) in placements.items()
+    }
 
 
 def _usable(layout: ReplicaLayout, key: TopicPartition, placement: Placement) -> frozenset[int]:
@@ -128,12 +130,12 @@ def _impossible(layout: ReplicaLayout, placements: Mapping[TopicPartition, Place
 
 def _cannot_place(layout: ReplicaLayout, key: TopicPartition, placement: Placement) -> Failure:
     usable = _usable(layout, key, placement)
-    message = f"{key[0]}-{key[1]} cannot have {placement.factor} replica(s): {len(usable)} broker(s) may hold it"
+    message = f"{key} cannot have {placement.factor} replica(s): {len(usable)} broker(s) may hold it"
     if len(usable) < placement.factor <= len(placement.brokers):
         cordoned = sorted(placement.brokers - usable)
         advice = f"Cordoned: {', '.join(map(str, cordoned))}. Add a broker, or lift a cordon:"
         return Failure(message, advice, command=_lift_cordon(cordoned[0]))
-    reason = "The placement rules allow" if key[0] in layout.policy.rules else "They are"
+    reason = "The placement rules allow" if key.topic in layout.policy.rules else "They are"
     return Failure(message, f"{reason}: {', '.join(map(str, sorted(usable))) or 'none'}.")
 
 
@@ -142,7 +144,7 @@ def _too_few_brokers(
 ) -> Failure:
     """The failure of a drain that would leave partitions with more replicas than brokers."""
     failure = _cannot_place(layout, impossible[0], placements[impossible[0]])
-    if failure.command or impossible[0][0] in layout.policy.rules:
+    if failure.command or impossible[0].topic in layout.policy.rules:
         return failure
     factor = min(len(_usable(layout, key, placements[key])) for key in impossible)
     if not factor:
@@ -157,7 +159,7 @@ def _too_few_brokers(
 def set_replication_factor(layout: ReplicaLayout, topics: str, factor: int) -> Moves:
     """Change the replication factor of the topics that a regular expression matches."""
     names, placement = _matching_topics(layout, topics), Placement(frozenset(layout.brokers), factor)
-    return place_replicas(layout, {key: placement for key in layout.partitions if key[0] in names})
+    return place_replicas(layout, {key: placement for key in layout.partitions if key.topic in names})
 
 
 def with_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> ReplicaLayout:
@@ -178,9 +180,9 @@ def apply_rules(layout: ReplicaLayout, rules: Sequence[PlacementRule]) -> Moves:
     rule_by_topic = _rule_by_topic(layout, rules)
     alive = frozenset(layout.brokers)
     placements = {
-        key: Placement(alive, rule_by_topic[key[0]].factor or len(replicas))
+        key: Placement(alive, rule_by_topic[key.topic].factor or len(replicas))
         for key, replicas in layout.partitions.items()
-        if key[0] in rule_by_topic
+        if key.topic in rule_by_topic
     }
     return place_replicas(with_rules(layout, rules), placements)
 

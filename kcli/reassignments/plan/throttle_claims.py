@@ -256,7 +256,7 @@ def release_claims(
     relocating  the brokers that are copying between their log directories
     """
     others = other_throttles(moves, configs, relocating)
-    moving = {(move.topic, move.partition) for move in moves}
+    moving = {move.key for move in moves}
     idle = {*partitions} - moving
     changes = ConfigChanges()
     remaining = {key: claim for key, claim in claims.items() if key not in configs}

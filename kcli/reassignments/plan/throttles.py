@@ -47,7 +47,7 @@ def replication_routes(
     routes = {}
     for move in moves:
         sources = frozenset(move.replicas) - frozenset(move.adding)
-        routes[move.topic, move.partition] = ReplicationRoute(sources, frozenset(move.adding))
+        routes[move.key] = ReplicationRoute(sources, frozenset(move.adding))
     for target in targets:
         sources = routes[target.key].sources if target.key in routes else frozenset(replicas[target.key])
         routes[target.key] = ReplicationRoute(sources, frozenset(target.replicas) - sources)
@@ -89,10 +89,10 @@ def listed_routes(routes: Routes, configs: ThrottleConfigs, *, wildcard: bool = 
         for topic in {topic for topic, _ in routes}
     }
     return {
-        (topic, partition): route
-        for (topic, partition), route in routes.items()
-        if any(f"{partition}:{broker}" in lists[topic][1] for broker in route.destinations)
-        or (wildcard and route.destinations and any(ALL_REPLICAS in items for items in lists[topic]))
+        key: route
+        for key, route in routes.items()
+        if any(f"{key.partition}:{broker}" in lists[key.topic][1] for broker in route.destinations)
+        or (wildcard and route.destinations and any(ALL_REPLICAS in items for items in lists[key.topic]))
     }
 
 

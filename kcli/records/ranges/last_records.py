@@ -47,7 +47,7 @@ class LastRecords:
 
     def take(self, chunk: FetchedChunk) -> bool:
         """Count a chunk, or remove the old records from the first one to print. Returns whether to print it."""
-        key = chunk.topic, chunk.partition
+        key = chunk.key
         window = self._windows.get(key)
         if window is None:
             if to_skip := self._to_skip.pop(key, 0):

@@ -51,4 +51,4 @@ class LeaderlessPartitions:
 
 
 def partition_names(keys: list[TopicPartition]) -> str:
-    return few_of([f"{topic}-{partition}" for topic, partition in keys])
+    return few_of([str(key) for key in keys])

@@ -70,7 +70,7 @@ class MatchSearch:
         reader, due_s = self._source.read(pieces), time.monotonic() + PAUSE_INTERVAL_S
         while unfinished:
             for batch in reader.poll(1000 * PAUSE_INTERVAL_S):
-                unfinished[batch.topic, batch.partition].add(batch, self._matching(batch))
+                unfinished[batch.key].add(batch, self._matching(batch))
             for key in [key for key, piece in unfinished.items() if reader.position(key) >= piece.offsets.end]:
                 unfinished.pop(key).hand_over(self.merge)
             if time.monotonic() >= due_s:

@@ -37,7 +37,7 @@ class OffsetRange(NamedTuple):
 
     @property
     def key(self) -> TopicPartition:
-        return self.topic, self.partition
+        return TopicPartition(self.topic, self.partition)
 
     @property
     def length(self) -> int:

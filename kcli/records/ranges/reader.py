@@ -136,14 +136,14 @@ class RangeReader:
         self._waited_ms = 0 if self._advance() else self._waited_ms + network.now_ms() - start_ms
         if self._waited_ms >= self._timeout_ms and not self._follow:
             self._leaderless.raise_if_unread()
-            names = few_of([f"{topic}-{partition}" for topic, partition in self._unfinished])
+            names = few_of([str(key) for key in self._unfinished])
             raise Unreachable(f"No records of {names} have arrived for {in_seconds(self._timeout_ms / 1000)}.")
         return batches
 
     def _cut(self, batch: FetchedBatch) -> bool:
         """Cut a batch to its range; returns whether records are left."""
         if not self._follow:
-            batch.end = min(batch.end, self._ranges[batch.topic, batch.partition].end)
+            batch.end = min(batch.end, self._ranges[batch.key].end)
         return batch.head.base_offset < batch.end and batch.count > 0
 
     def _advance(self) -> bool:
@@ -168,7 +168,7 @@ class RangeReader:
         position, first_offset = self._unfinished[key], self._fetcher.look_up_offsets({key: EARLIEST})[key].offset
         if first_offset <= position:
             raise Failure(
-                f"{key[0]}-{key[1]} ends before offset {failure.offset}.",
+                f"{key} ends before offset {failure.offset}.",
                 "Its log was truncated, or the topic was deleted and created again.",
             )
         end = first_offset if self._follow else min(first_offset, self._ranges[key].end)

@@ -75,7 +75,7 @@ class RangeSource:
         for name, view in self._describe(list(topics)).items():
             if missing := sorted(set(only) - view.leaders.keys()):
                 raise Failure(f"Topic {name} has no partition {missing[0]}: its last is {max(view.leaders)}")
-            keys += [(name, partition) for partition in sorted(set(only) or view.leaders)]
+            keys += [TopicPartition(name, partition) for partition in sorted(set(only) or view.leaders)]
         return keys
 
     def topic_id(self, topic: str) -> UUID:
@@ -93,7 +93,7 @@ class RangeSource:
 
     def log_positions(self, offsets: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
         """Offsets that were just looked up, with the present leader epochs: for `check_positions` and `read`."""
-        leaders = {key: self.network.topology.topics[key[0]].leaders.get(key[1]) for key in offsets}
+        leaders = {key: self.network.topology.topics[key.topic].leaders.get(key.partition) for key in offsets}
         return {key: LogPosition(offsets[key], leader.epoch if leader else NO_EPOCH) for key, leader in leaders.items()}
 
     def check_positions(self, positions: Mapping[TopicPartition, LogPosition]) -> None:
@@ -182,12 +182,12 @@ class RangeSource:
             while not reader.is_finished:
                 batches = reader.poll()
                 for batch in batches:
-                    key, count = (batch.topic, batch.partition), batch.count
+                    key, count = batch.key, batch.count
                     size = batch.head.size * count // batch.head.count
                     sample = samples[key]
                     samples[key] = sample._replace(records=sample.records + count, bytes=sample.bytes + size)
                 for batch in batches:
-                    reader.drop((batch.topic, batch.partition))
+                    reader.drop(batch.key)
             for part in parts:
                 offsets_read = samples[part.key].offsets_read + reader.position(part.key) - part.start
                 samples[part.key] = samples[part.key]._replace(offsets_read=offsets_read)
@@ -257,7 +257,7 @@ class RangeSource:
         while pending:
             chunks, _ = fetcher.poll_chunks(leaderless.check())
             for chunk in chunks:
-                if (key := (chunk.topic, chunk.partition)) in pending and last_records.take(chunk):
+                if (key := chunk.key) in pending and last_records.take(chunk):
                     batch = next(chunk.batches())
                     starts[key] = min(max(batch.start, batch.head.base_offset), pending.pop(key).end)
                     fetcher.drop([key])
@@ -278,7 +278,7 @@ def describe_open_transactions(stable: Mapping[TopicPartition, int], ends: Mappi
     blocked = sorted(key for key in stable.keys() & ends.keys() if ends[key] > stable[key])
     if not blocked:
         return []
-    positions = [f"{key[0]}-{key[1]} from offset {stable[key]} on" for key in blocked]
+    positions = [f"{key} from offset {stable[key]} on" for key in blocked]
     topic, partition = blocked[0]
     command = ("transactions", "describe-producers", "--topic", topic, "--partition", str(partition))
     return [

@@ -122,7 +122,7 @@ class TargetWriter:
         arrived = {key: Arrived(start) for key, start in starts.items()}
         reader = self._cluster.read([OffsetRange(*key, start.offset, ends[key]) for key, start in starts.items()])
         for batch in reader:
-            arrived[batch.topic, batch.partition].add(batch)
+            arrived[batch.key].add(batch)
         for deleted in reader.deleted:
             batches = arrived[deleted.key].batches
             arrived[deleted.key].is_known = bool(batches) and batches[-1][1].end > deleted.end

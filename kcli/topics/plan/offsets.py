@@ -72,19 +72,19 @@ def rule_filter(text: str, *, exclude_internal: bool) -> PartitionFilter:
 
 def sort_as_text(partitions: Iterable[TopicPartition]) -> list[TopicPartition]:
     """The order of kafka-get-offsets.sh: as text, orders-10 before orders-2."""
-    return sorted(partitions, key=lambda partition: f"{partition[0]}-{partition[1]}")
+    return sorted(partitions, key=lambda partition: str(partition))
 
 
 def offsets_in_document(document: Mapping[str, Any]) -> dict[TopicPartition, int]:
     """The offsets of a document for schemas/delete-records. Raises Failure: a partition is in it twice."""
     if document.get("version", 1) != 1:
         raise Failure(f"Not supported version field value {document['version']}", "Version 1 is the only one.")
-    partitions = [(row["topic"], row["partition"]) for row in document["partitions"]]
+    partitions = [TopicPartition(row["topic"], row["partition"]) for row in document["partitions"]]
     duplicates = [partition for partition, count in Counter(partitions).items() if count > 1]
     if duplicates:
-        names = few_of([f"{topic}-{partition}" for topic, partition in duplicates], ",")
+        names = few_of([str(key) for key in duplicates], ",")
         raise Failure(f"Offset json file contains duplicate topic partitions: {names}")
-    return {(row["topic"], row["partition"]): row["offset"] for row in document["partitions"]}
+    return {TopicPartition(row["topic"], row["partition"]): row["offset"] for row in document["partitions"]}
 
 
 def record_deletions(

@@ -8,7 +8,16 @@ import re
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import NamedTuple
 
-from kcli.client.model import INTERNAL_TOPICS, Partition, Reassignment, Setting, Topic, TopicDescription, TopicListing
+from kcli.client.model import (
+    INTERNAL_TOPICS,
+    Partition,
+    Reassignment,
+    Setting,
+    Topic,
+    TopicDescription,
+    TopicListing,
+    TopicPartition,
+)
 from kcli.errors import Failure
 from kcli.topics.plan.internal_topics import is_internal
 
@@ -84,13 +93,13 @@ def combine_descriptions(
     topics: Iterable[Topic], settings: Callable[[str], Sequence[Setting]], moves: Iterable[Reassignment]
 ) -> tuple[TopicDescription, ...]:
     """Combine three answers of the cluster. `settings` returns the settings of a topic by its name."""
-    moves_by_partition = {(move.topic, move.partition): move for move in moves}
+    moves_by_partition = {move.key: move for move in moves}
     descriptions = []
     for topic in topics:
         all_settings = settings(topic.name)
         changed = tuple(setting for setting in all_settings if not setting.default)
         min_isr = next((int(setting.value) for setting in all_settings if setting.name == MIN_ISR and setting.value), 1)
-        keys = {row.id: (topic.name, row.id) for row in topic.partitions}
+        keys = {row.id: TopicPartition(topic.name, row.id) for row in topic.partitions}
         own_moves = {index: moves_by_partition[key] for index, key in keys.items() if key in moves_by_partition}
         descriptions.append(TopicDescription(topic, changed, min_isr, own_moves))
     return tuple(descriptions)

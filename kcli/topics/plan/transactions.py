@@ -21,15 +21,13 @@ def find_open_transaction(producers: Iterable[ActiveProducer], partition: TopicP
     for producer in producers:
         if producer.start == start:
             return producer
-    raise Failure(
-        f"Could not find any open transactions starting at offset {start} on partition {partition[0]}-{partition[1]}"
-    )
+    raise Failure(f"Could not find any open transactions starting at offset {start} on partition {partition}")
 
 
 def partitions_on(topics: Iterable[Topic], broker: int | None) -> tuple[TopicPartition, ...]:
     """The partitions with a replica on a broker, or all partitions for None."""
     return tuple(
-        (topic.name, partition.id)
+        TopicPartition(topic.name, partition.id)
         for topic in topics
         for partition in topic.partitions
         if broker is None or broker in partition.replicas

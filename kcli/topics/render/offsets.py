@@ -16,7 +16,7 @@ def offsets(rows: Sequence[tuple[TopicPartition, LogPosition]]) -> str:
 
 
 def skipped_partition(partition: TopicPartition, error: Refused) -> str:
-    name = f"{partition[0]}-{partition[1]}"
+    name = str(partition)
     return f"Skip getting offsets for topic-partition {name} due to error: {java_exception(error)}"
 
 
@@ -58,14 +58,11 @@ def compacted_topic_error(topic: str) -> str:
 def deletion_preview(deletions: Sequence[RecordDeletion], failed: Mapping[TopicPartition, Refused]) -> list[str]:
     """What delete-records would do: a line for each partition, and the total."""
     lines = [
-        f"partition: {partition[0]}-{partition[1]}\tlow_watermark: {start} -> {until}\t"
+        f"partition: {partition}\tlow_watermark: {start} -> {until}\t"
         f"would delete {count_with_s(until - start, 'record')} and keep {end - until}"
         for partition, start, until, end in deletions
     ]
-    lines += [
-        f"partition: {partition[0]}-{partition[1]}\terror: {java_exception(failed[partition])}"
-        for partition in sorted(failed)
-    ]
+    lines += [f"partition: {partition}\terror: {java_exception(failed[partition])}" for partition in sorted(failed)]
     total = sum(deletion.until - deletion.start for deletion in deletions)
     return [*lines, f"{count_with_s(total, 'record')} of {count_with_s(len(deletions), 'partition')} would be deleted"]
 
@@ -109,4 +106,4 @@ def _errors_data(failed: Mapping[TopicPartition, Refused]) -> list[dict[str, obj
 
 
 def _partition_data(partition: TopicPartition) -> dict[str, object]:
-    return {"topic": partition[0], "partition": partition[1]}
+    return {"topic": partition.topic, "partition": partition.partition}

@@ -67,7 +67,10 @@ def data(
         "replicationFactor": description.replication_factor or None,
         "configs": {setting.name: setting.value for setting in description.settings},
         "partitions": [
-            {**_partition_data(description, partition), **sizes.get((description.topic.name, partition.id), {})}
+            {
+                **_partition_data(description, partition),
+                **sizes.get(TopicPartition(description.topic.name, partition.id), {}),
+            }
             for partition in partitions
         ],
     }

@@ -50,7 +50,7 @@ def _range(members: Sequence[GroupMember], counts: Mapping[str, int]) -> Assignm
         first = 0
         for index, member in enumerate(subscribers):
             end = first + share + (index < remainder)
-            assignments[member.member_id] += [(topic, partition) for partition in range(first, end)]
+            assignments[member.member_id] += [TopicPartition(topic, partition) for partition in range(first, end)]
             first = end
     return assignments
 
@@ -62,7 +62,7 @@ def _round_robin(members: Sequence[GroupMember], counts: Mapping[str, int]) -> A
         for partition in range(counts.get(topic, 0)):
             while topic not in members[next_member % len(members)].topics:
                 next_member += 1
-            assignments[members[next_member % len(members)].member_id].append((topic, partition))
+            assignments[members[next_member % len(members)].member_id].append(TopicPartition(topic, partition))
             next_member += 1
     return assignments
 
@@ -73,7 +73,7 @@ def _current_owners(members: Sequence[GroupMember], counts: Mapping[str, int]) -
     generations: dict[TopicPartition, int] = {}
     for member in members:
         for key in member.owned:
-            if key[0] not in member.topics or key[1] >= counts.get(key[0], 0):
+            if key.topic not in member.topics or key.partition >= counts.get(key.topic, 0):
                 continue
             if member.generation > generations.get(key, -2):
                 owners[key], generations[key] = member.member_id, member.generation
@@ -92,15 +92,15 @@ def _sticky(
     subscribers = {topic: [member.member_id for member in members if topic in member.topics] for topic in topics}
     for topic in sorted(subscribers):
         for partition in range(counts.get(topic, 0)):
-            if (topic, partition) not in owners:
+            if TopicPartition(topic, partition) not in owners:
                 least_loaded = min(subscribers[topic], key=lambda name: len(assignments[name]))
-                assignments[least_loaded].append((topic, partition))
+                assignments[least_loaded].append(TopicPartition(topic, partition))
     moved = True
     while moved:  # ends, since each move makes the numbers more equal
         moved = False
         for name in sorted(assignments, key=lambda name: -len(assignments[name])):
             for key in reversed(assignments[name]):
-                least_loaded = min(subscribers[key[0]], key=lambda other: len(assignments[other]))
+                least_loaded = min(subscribers[key.topic], key=lambda other: len(assignments[other]))
                 if len(assignments[name]) > len(assignments[least_loaded]) + 1:
                     assignments[name].remove(key)
                     assignments[least_loaded].append(key)

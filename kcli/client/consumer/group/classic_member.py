@@ -335,7 +335,7 @@ class ClassicMember:
         committed = {key: offset for key, offset in offsets.items() if offset >= 0 and key in keys}
         without_offset, start = sorted(keys - set(committed)), RESETS.get(self._settings.reset)
         if without_offset and start is None:
-            partitions = ", ".join(f"{topic}-{partition}" for topic, partition in without_offset)
+            partitions = ", ".join(str(key) for key in without_offset)
             message = f"The group has no offsets of {partitions}, and auto.offset.reset is none"
             topics = [
                 word

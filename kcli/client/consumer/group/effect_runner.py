@@ -219,7 +219,9 @@ class CoordinatorRequests:
         if response.assignment is not None:
             rows = response.assignment.topic_partitions
             if all(row.topic_id in names for row in rows):
-                target = frozenset((names[row.topic_id], partition) for row in rows for partition in row.partitions)
+                target = frozenset(
+                    TopicPartition(names[row.topic_id], partition) for row in rows for partition in row.partitions
+                )
             else:
                 self._network.refresh_metadata()
         return self._member.on_consumer_heartbeat(

@@ -71,7 +71,9 @@ def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[Top
 
     Partitions have separate errors. UNSTABLE, which only needs a retry, is returned if there is no other one.
     """
-    rows = {(topic.name, row.partition_index): row for topic in response.topics for row in topic.partitions}
+    rows = {
+        TopicPartition(topic.name, row.partition_index): row for topic in response.topics for row in topic.partitions
+    }
     errors = {row.error_code for row in rows.values()}
     error = min(errors, key=lambda error: (not error, error == UNSTABLE), default=0)
     return response.error_code or error, {key: row.committed_offset for key, row in rows.items()}
@@ -82,7 +84,7 @@ def offset_commit_request(
 ) -> OffsetCommitRequest:
     topics = [
         OffsetCommitRequestTopic(topic, partitions=[OffsetCommitRequestPartition(*row) for row in rows.items()])
-        for topic, rows in group_by_topic(offsets).items()
+        for topic, rows in group_by_topic(offsets.items()).items()
     ]
     return OffsetCommitRequest(
         settings.group, member.generation, member.member_id, group_instance_id=settings.instance, topics=topics
@@ -90,4 +92,8 @@ def offset_commit_request(
 
 
 def commit_errors(response: OffsetCommitResponse) -> dict[TopicPartition, int]:
-    return {(topic.name, row.partition_index): row.error_code for topic in response.topics for row in topic.partitions}
+    return {
+        TopicPartition(topic.name, row.partition_index): row.error_code
+        for topic in response.topics
+        for row in topic.partitions
+    }

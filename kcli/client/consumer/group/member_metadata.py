@@ -97,4 +97,4 @@ def _rows(keys: Iterable[TopicPartition]) -> list[TopicPartitions]:
 
 
 def _keys(rows: Iterable[TopicPartitions]) -> list[TopicPartition]:
-    return [(row.topic, partition) for row in rows for partition in row.partitions]
+    return [TopicPartition(row.topic, partition) for row in rows for partition in row.partitions]

@@ -28,7 +28,7 @@ class ReadPositions:
     def add(self, chunks: Iterable[FetchedChunk]) -> None:
         """Add chunks from the fetcher, in order."""
         for chunk in chunks:
-            key = chunk.topic, chunk.partition
+            key = chunk.key
             self._firsts.setdefault(key, chunk.start)
             self._ends[key] = chunk.end
             self._chunks.append(chunk)
@@ -43,7 +43,7 @@ class ReadPositions:
             if not self._batches:
                 self._batches.extend(self._chunks.popleft().batches())
             block = self._batches.popleft()
-            key = block.topic, block.partition
+            key = block.key
             records = block.records()
             self._records.extend((key, record) for record in records)
             if not records:  # compaction has removed all its records
@@ -77,9 +77,9 @@ class ReadPositions:
             self._ends.pop(key, None)
 
     def _discard(self, keys: set[TopicPartition]) -> None:
-        if any((chunk.topic, chunk.partition) in keys for chunk in self._chunks):
-            self._chunks = deque(chunk for chunk in self._chunks if (chunk.topic, chunk.partition) not in keys)
+        if any(chunk.key in keys for chunk in self._chunks):
+            self._chunks = deque(chunk for chunk in self._chunks if chunk.key not in keys)
         if self._batches:
-            self._batches = deque(block for block in self._batches if (block.topic, block.partition) not in keys)
+            self._batches = deque(block for block in self._batches if block.key not in keys)
         if self._records:
             self._records = deque(row for row in self._records if row[0] not in keys)

@@ -103,8 +103,8 @@ class ShareReader:
 
     def acknowledge(self, key: TopicPartition, first: int, last: int, acknowledge_type: int) -> None:
         """Acknowledge these records; those that are no longer acquired are ignored."""
-        view = self._network.topology.topics.get(key[0])
-        partition = (view.topic.id, key[1]) if view else None
+        view = self._network.topology.topics.get(key.topic)
+        partition = (view.topic.id, key.partition) if view else None
         if partition in self._sessions_by_partition:
             self._sessions_by_partition[partition].records_of(partition).acknowledge(first, last, acknowledge_type)
 
@@ -305,7 +305,9 @@ class ShareReader:
             elif data.acquired_records and partition[0] in names:
                 session.acquired(now_ms, response.acquisition_lock_timeout_ms)
                 self._sessions_by_partition[partition] = session
-                self._add_records(session.records_of(partition), (names[partition[0]], partition[1]), data)
+                self._add_records(
+                    session.records_of(partition), TopicPartition(names[partition[0]], partition[1]), data
+                )
 
     def _add_records(self, acquired: AcquiredRecords, key: TopicPartition, row: PartitionData) -> None:
         """Add acquired records of a partition. Offsets without a record are acknowledged as gaps at once."""
@@ -346,7 +348,9 @@ class ShareReader:
                 ]
                 if acknowledged:
                     self._on_acknowledged(
-                        (names[partition[0]], partition[1]), acknowledged, session_error or errors.get(partition, 0)
+                        TopicPartition(names[partition[0]], partition[1]),
+                        acknowledged,
+                        session_error or errors.get(partition, 0),
                     )
 
     # --- the member

@@ -52,7 +52,7 @@ def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) ->
                     for index, rows in partitions.items()
                 ],
             )
-            for topic, partitions in group_by_topic(acknowledgements).items()
+            for topic, partitions in group_by_topic(acknowledgements.items()).items()
         ],
         forgotten_topics_data=[fetching.ForgottenTopic(*row) for row in partitions_by_topic(fetch.removed).items()],
     )
@@ -68,7 +68,7 @@ def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareA
                 for index, rows in partitions.items()
             ],
         )
-        for topic, partitions in group_by_topic(request.acknowledgements).items()
+        for topic, partitions in group_by_topic(request.acknowledgements.items()).items()
     ]
     return ShareAcknowledgeRequest(settings.group, member_id, request.epoch, request.renewal, topics)
 

@@ -175,7 +175,7 @@ def _producer_of(response: InitProducerIdResponse | EndTxnResponse) -> ProducerE
 
 def partition_errors(response: AddPartitionsToTxnResponse) -> dict[TopicPartition, int]:
     return {
-        (topic.name, row.partition_index): row.partition_error_code
+        TopicPartition(topic.name, row.partition_index): row.partition_error_code
         for topic in response.results_by_topic_v3_and_below
         for row in topic.results_by_partition
     }

@@ -8,7 +8,6 @@ its marker would otherwise have an open transaction, and consumers with read_com
 from collections import Counter
 from collections.abc import Sequence
 from itertools import groupby
-from operator import attrgetter
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
@@ -21,8 +20,6 @@ from kcli.records.ranges.reader import RangeReader
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import CONTROL, TRANSACTIONAL, Header, header
-
-_partition_of = attrgetter("topic", "partition")
 
 
 class BatchCopier:
@@ -76,7 +73,7 @@ class BatchCopier:
     def _append(self, batches: Sequence[FetchedBatch]) -> None:
         if self._schemas is not None:
             self._schemas.copy_schemas_of(batches)
-        for key, of_partition in groupby(batches, _partition_of):
+        for key, of_partition in groupby(batches, lambda batch: batch.key):
             pieces, heads, records = [], [], 0
             for batch in of_partition:
                 head, data = self._local_batch(batch)

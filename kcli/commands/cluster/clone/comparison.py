@@ -58,7 +58,7 @@ class Comparison:
             self.new.append(source)
 
     def _is_empty(self, topic: str, partitions: int) -> bool:
-        return all(self._local.describe_log((topic, index)).end == 0 for index in range(partitions))
+        return all(self._local.describe_log(TopicPartition(topic, index)).end == 0 for index in range(partitions))
 
     def ranges(self, admin: Admin, source: RangeSource) -> list[OffsetRange]:
         """What to read: the chosen part of new partitions, and what follows the local ends of the others."""
@@ -72,7 +72,7 @@ class Comparison:
             )
         positions, keys_by_bounds = self._positions(admin, source), defaultdict[Bounds, list[TopicPartition]](list)
         for key in positions:
-            keys_by_bounds[Bounds() if self._has_start(key) else self.topics[key[0]].bounds].append(key)
+            keys_by_bounds[Bounds() if self._has_start(key) else self.topics[key.topic].bounds].append(key)
         ranges = []
         for own_bounds, keys in keys_by_bounds.items():
             with_ends = own_bounds._replace(until_ms=bounds.until_ms, until_offset=bounds.until_offset)
@@ -82,7 +82,7 @@ class Comparison:
         return sorted(ranges)
 
     def _has_start(self, key: TopicPartition) -> bool:
-        return self.topics[key[0]].partition(key[1]).start is not None
+        return self.topics[key.topic].partition(key.partition).start is not None
 
     def _partitions_with_leaders(self) -> Iterator[TopicPartition]:
         for topic in (*self.new, *self.continued):
@@ -90,18 +90,20 @@ class Comparison:
                 if partition.leader is None:
                     self.conflicts[Conflict.NO_LEADER].append(f"{topic.name}-{partition.id}")
                 else:
-                    yield topic.name, partition.id
+                    yield TopicPartition(topic.name, partition.id)
 
     def _positions(self, admin: Admin, source: RangeSource) -> dict[TopicPartition, int]:
         """The next offset of each partition that has no conflict; 0 if its start is still to be chosen."""
         positions, last_records = {}, {}
         for key in self._partitions_with_leaders():
-            cloned, local = self.topics[key[0]], self._local.topic(key[0])
-            positions[key] = cloned.partition(key[1]).start or 0
-            if local is None or key[1] >= local.partitions:
+            cloned, local = self.topics[key.topic], self._local.topic(key.topic)
+            positions[key] = cloned.partition(key.partition).start or 0
+            if local is None or key.partition >= local.partitions:
                 continue
             log = self._local.describe_log(key)
-            local_offset = plan.first_local_offset(cloned, key[1], self._local.leader_epoch(key), log.epochs, log.end)
+            local_offset = plan.first_local_offset(
+                cloned, key.partition, self._local.leader_epoch(key), log.epochs, log.end
+            )
             if local_offset is not None and not self._request.discard_local:
                 self.conflicts[Conflict.LOCAL_RECORDS].append(render.from_offset(key, local_offset))
                 del positions[key]
@@ -115,7 +117,7 @@ class Comparison:
         ends = source.offsets(dict.fromkeys(positions, LATEST), committed=False)
         truncated = {key for key, position in positions.items() if ends[key] < position}
         for key in sorted(truncated | source_cluster.truncated_partitions(admin, last_records)):
-            self.conflicts[Conflict.TRUNCATED_AT_SOURCE].append(f"{key[0]}-{key[1]}")
+            self.conflicts[Conflict.TRUNCATED_AT_SOURCE].append(str(key))
             self.local_records.pop(key, None)
             del positions[key]
         return positions

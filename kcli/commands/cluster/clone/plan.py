@@ -206,6 +206,6 @@ def with_partitions(clone: Clone, changes: Mapping[TopicPartition, ClonedPartiti
         counts[name] = max(counts[name], index + 1)
     topics = {}
     for name, topic in clone.topics.items():
-        partitions = (changes.get((name, index), topic.partition(index)) for index in range(counts[name]))
+        partitions = (changes.get(TopicPartition(name, index), topic.partition(index)) for index in range(counts[name]))
         topics[name] = topic._replace(partitions=tuple(partitions))
     return clone._replace(topics=topics)

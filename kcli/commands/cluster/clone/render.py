@@ -46,7 +46,7 @@ def schemas_not_copied(reason: str, dir_option: str) -> str:
 
 
 def from_offset(key: TopicPartition, offset: int) -> str:
-    return f"{key[0]}-{key[1]} from offset {offset} on"
+    return f"{key} from offset {offset} on"
 
 
 def group_notes(
@@ -55,7 +55,7 @@ def group_notes(
     """Lines about committed offsets outside of the copied records, where consumers use their auto.offset.reset."""
     before, beyond = [], []
     for key, committed in sorted(offsets.items()):
-        place = f"{key[0]}-{key[1]} at {committed.offset}"
+        place = f"{key} at {committed.offset}"
         if committed.offset < logs[key].start:
             before.append(f"{place} (the first is {logs[key].start})")
         elif committed.offset > logs[key].end:

@@ -150,7 +150,9 @@ class _Run:
         logs = {part.key: OffsetRange(*part.key, *self._local.describe_log(part.key)[:2]) for part in ranges}
         for group, offsets in groups.items():
             self._local.commit_offsets(group, offsets)
-        ends = {key: clone.topics[key[0]].partition(key[1])._replace(end=log.end) for key, log in logs.items()}
+        ends = {
+            key: clone.topics[key.topic].partition(key.partition)._replace(end=log.end) for key, log in logs.items()
+        }
         state.save(self._cluster, plan.with_partitions(clone, ends))
         self._warn(logs, groups)
         partitions = [CopiedPartition(log, copier.records[key], copier.bytes[key]) for key, log in logs.items()]

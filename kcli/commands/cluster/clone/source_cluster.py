@@ -108,7 +108,7 @@ def truncated_partitions(admin: Admin, last_records: Mapping[TopicPartition, tup
     for (key, offset), data in (admin.read_records(places) if places else {}).items():
         if isinstance(data, Refused):
             if data.code != ErrorCode.OFFSET_OUT_OF_RANGE:  # deleted since; a shorter log is found by its end
-                raise Refused(data.code, f"{key[0]}-{key[1]} cannot be read: {data.message}")
+                raise Refused(data.code, f"{key} cannot be read: {data.message}")
         elif len(data) >= batch.HEADER_SIZE:
             head = batch.header(data)
             is_same_offset = head.magic == batch.MAGIC and head.base_offset <= offset  # else it was compacted since

@@ -33,7 +33,7 @@ def leaderless(topics: Sequence[Topic], keys: Collection[TopicPartition]) -> lis
         f"{topic.name}-{partition.id}"
         for topic in topics
         for partition in topic.partitions
-        if (topic.name, partition.id) in keys and partition.leader is None
+        if TopicPartition(topic.name, partition.id) in keys and partition.leader is None
     ]
 
 
@@ -49,5 +49,7 @@ def new_replicas(topics: Sequence[Topic], alive: Collection[int]) -> dict[TopicP
             remaining = [broker for broker in partition.replicas if broker in brokers]
             first = len(replicas) % len(brokers)
             others = [broker for broker in (*brokers[first:], *brokers) if broker not in remaining]
-            replicas[topic.name, partition.id] = tuple([*remaining, *dict.fromkeys(others)][: len(partition.replicas)])
+            replicas[TopicPartition(topic.name, partition.id)] = tuple(
+                [*remaining, *dict.fromkeys(others)][: len(partition.replicas)]
+            )
     return replicas

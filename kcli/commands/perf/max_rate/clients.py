@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_settings import FetchSettings, ProducerSettings
 from kcli.client.pipeline.encoding import RECORD_OVERHEAD, Batch, Headers
 from kcli.client.pipeline.network import Network
@@ -216,7 +217,10 @@ def consume(
     Members get their partitions without a coordinator, so that no rebalance disturbs a step.
     """
     fetcher, arrivals = Fetcher(network, workload.fetch), Arrivals(plan)
-    keys = [(topic, index) for index in sorted(network.topology.topics[topic].leaders)[member :: plan.producers]]
+    keys = [
+        TopicPartition(topic, index)
+        for index in sorted(network.topology.topics[topic].leaders)[member :: plan.producers]
+    ]
     fetcher.assign({key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()})
     start_ms, processors = wait_for_start(), ProcessorProbe()
     end_to_end = Latencies()

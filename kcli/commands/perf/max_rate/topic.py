@@ -13,7 +13,7 @@ from typing import Self
 
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
-from kcli.client.model import NewTopic
+from kcli.client.model import NewTopic, TopicPartition
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, Refused
@@ -116,7 +116,7 @@ class SearchTopic:
         """Whether the user's topic holds records that new ones push out, because its size is limited."""
         if self.is_own or all(storage.retention_bytes < 0 for storage in topic_storage(self._admin, [self.name])):
             return False
-        keys = [(self.name, partition) for partition in range(self.partitions)]
+        keys = [TopicPartition(self.name, partition) for partition in range(self.partitions)]
         starts, ends = (self._admin.list_offsets(dict.fromkeys(keys, place)) for place in (EARLIEST, LATEST))
         return any(
             isinstance(start, Refused) or isinstance(end, Refused) or start.offset < end.offset

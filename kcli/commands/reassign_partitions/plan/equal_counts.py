@@ -53,7 +53,7 @@ def balance_leaders(layout: ReplicaLayout) -> Moves:
                 del transferable[replicas[0]][follower][key]
 
     for key, replicas in assignment.items():
-        if key in reorderable and key[0] not in ruled_topics:
+        if key in reorderable and key.topic not in ruled_topics:
             add(key, replicas)
     while (chain := _transfer_chain(transferable, {broker: loads.leaders[broker] for broker in leaders})) is not None:
         for old_leader, new_leader in pairwise(chain):
@@ -189,7 +189,7 @@ class _ReplicaBalancer:
         if source not in replicas or destination in replicas:
             return False
         policy = self._layout.policy
-        rule = policy.rules.get(key[0])
+        rule = policy.rules.get(key.topic)
         if rule and (destination not in rule.brokers or source in rule.leaders):
             return False
         if destination in policy.demoted and source in replicas[:1]:

@@ -8,7 +8,7 @@ from statistics import median_low
 from typing import Any
 
 from kcli.client.model import Broker, TopicPartition
-from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.client.model.moves import LogDirectory, ReplicaKey, StoredReplica
 from kcli.errors import Setup
 from kcli.reassignments.model import ClusterLayout, Disk, Policy, ReplicaLayout
 from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
@@ -25,7 +25,7 @@ def snapshot_document(cluster: ClusterLayout, min_isr: Mapping[str, int]) -> dic
     """What is unknown is null. Optional fields are left out where they have their usual value."""
     layout = cluster.layout
     paths = {
-        (stored.topic, stored.partition, broker): directory.path
+        ReplicaKey(stored.topic, stored.partition, broker): directory.path
         for broker, directories in layout.log_dirs.items()
         if directories and len(directories) > 1
         for directory in directories
@@ -68,11 +68,11 @@ def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
     }
 
 
-def _partition_row(cluster: ClusterLayout, key: TopicPartition, paths: Mapping[tuple[str, int, int], str]) -> Row:
+def _partition_row(cluster: ClusterLayout, key: TopicPartition, paths: Mapping[ReplicaKey, str]) -> Row:
     layout, replicas = cluster.layout, cluster.layout.partitions[key]
     row: Row = {
-        "topic": key[0],
-        "partition": key[1],
+        "topic": key.topic,
+        "partition": key.partition,
         "replicas": list(replicas),
         "bytes": layout.sizes.get(key),
         "writeBytesPerSecond": layout.rates.get(key),
@@ -81,7 +81,7 @@ def _partition_row(cluster: ClusterLayout, key: TopicPartition, paths: Mapping[t
         row["isr"] = list(layout.isr[key])
     if key in cluster.leaderless:
         row["offline"] = True
-    if any(directories := [paths.get((*key, broker)) for broker in replicas]):
+    if any(directories := [paths.get(ReplicaKey(*key, broker)) for broker in replicas]):
         row["directories"] = directories
     return row
 
@@ -134,7 +134,7 @@ def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
     """The cluster of a document that matches the schema. It fails if the document contradicts itself."""
     _check_brokers(document["brokers"], name)
     _check_partitions(document, name)
-    rows = {(row["topic"], row["partition"]): row for row in document["partitions"]}
+    rows = {TopicPartition(row["topic"], row["partition"]): row for row in document["partitions"]}
     alive = {row["id"]: row for row in document["brokers"] if row.get("alive", True)}
     sizes = {key: row["bytes"] for key, row in rows.items() if row.get("bytes") is not None}
     used = Counter[int]()
@@ -251,16 +251,17 @@ def _check_partitions(document: Mapping[str, Any], name: str) -> None:
     invalid = partial(_invalid, name)
     paths, partition_places = {row["id"]: _paths(row) for row in document["brokers"]}, dict[TopicPartition, int]()
     for index, row in enumerate(document["partitions"]):
-        topic, partition, replicas = row["topic"], row["partition"], row["replicas"]
-        if (first := partition_places.setdefault((topic, partition), index)) != index:
-            raise invalid(f"partitions[{index}]", f"{topic}-{partition} is at partitions[{first}] already")
+        key = TopicPartition(row["topic"], row["partition"])
+        replicas = row["replicas"]
+        if (first := partition_places.setdefault(key, index)) != index:
+            raise invalid(f"partitions[{index}]", f"{key} is at partitions[{first}] already")
         if unknown := [broker for broker in replicas if broker not in paths]:
-            problem = f"{topic}-{partition} is on broker {unknown[0]}, which is not among the brokers"
+            problem = f"{key} is on broker {unknown[0]}, which is not among the brokers"
             raise invalid(f"partitions[{index}].replicas", problem)
         if "isr" in row and (strangers := [broker for broker in row["isr"] if broker not in replicas]):
-            raise invalid(f"partitions[{index}].isr", f"broker {strangers[0]} has no replica of {topic}-{partition}")
+            raise invalid(f"partitions[{index}].isr", f"broker {strangers[0]} has no replica of {key}")
         if len(row.get("directories", replicas)) != len(replicas):
-            raise invalid(f"partitions[{index}].directories", f"{topic}-{partition} needs one for each replica")
+            raise invalid(f"partitions[{index}].directories", f"{key} needs one for each replica")
         for broker, path in zip(replicas, row.get("directories", ()), strict=False):
             if path and paths[broker] and path not in paths[broker]:
                 raise invalid(f"partitions[{index}].directories", f"broker {broker} has no directory {path}")

@@ -120,7 +120,7 @@ def reorderable_partitions(layout: ReplicaLayout, topics: Collection[str] | None
     return frozenset(
         key
         for key, replicas in layout.partitions.items()
-        if (topics is None or key[0] in topics)
+        if (topics is None or key.topic in topics)
         and (harmless.issuperset(replicas) or not find_obstacle(controller, replicas, replicas))
     )
 

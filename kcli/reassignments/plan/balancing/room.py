@@ -2,6 +2,7 @@
 
 import math
 
+from kcli.client.model.moves import ReplicaKey
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 from kcli.reassignments.plan.directories import planned_log_dirs
 from kcli.reassignments.plan.disk_order import disk_spaces, open_paths, replica_places
@@ -41,7 +42,7 @@ class Room:
         if room is None:
             self.largest[broker] -= size
             return
-        replica = (*self._layout.keys[partition], self._layout.broker_ids[broker])
+        replica = ReplicaKey(*self._layout.keys[partition], self._layout.broker_ids[broker])
         if size > 0 and not is_original:
             self._paths[replica] = max(room, key=room.__getitem__)
         if (path := self._paths.get(replica)) in room:

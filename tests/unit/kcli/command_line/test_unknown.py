@@ -1,11 +1,14 @@
 """Errors of many partitions, groups or brokers are reported in few lines."""
 
+from kcli.client.model import TopicPartition
 from kcli.command_line import unknown
 from kcli.errors import Refused
 
 
 def test_each_reason_has_a_line_with_a_few_names_and_a_count() -> None:
-    failed = {("orders", index): Refused(5) for index in range(20_000)} | {("gone", 0): Refused(3)}
+    failed = {TopicPartition("orders", index): Refused(5) for index in range(20_000)} | {
+        TopicPartition("gone", 0): Refused(3)
+    }
     assert unknown.error_lines(failed) == (
         "orders-0, orders-1, orders-2, orders-3, orders-4 and 19995 more: no leader",
         "gone-0: does not exist",
@@ -14,7 +17,7 @@ def test_each_reason_has_a_line_with_a_few_names_and_a_count() -> None:
 
 def test_a_specific_message_is_the_reason_unless_it_names_a_single_item() -> None:
     failed: dict[tuple[str, int] | str, Refused] = {
-        ("t", 0): Refused(13, "Broker 2 closed the connection."),
+        TopicPartition("t", 0): Refused(13, "Broker 2 closed the connection."),
         "g": Refused(69, "Group g not found."),
         "h": Refused(69, "Group h not found."),
     }

@@ -7,6 +7,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.errors import Refused
 from kcli.groups import unread_records
@@ -16,7 +17,7 @@ from tests.support.world import Script, World, run
 from tests.support.world_groups import Log
 
 SCHEMA = json.loads((Path(__file__).parents[4] / "schemas/output/lag.schema.json").read_text())
-ONE = ("t", 0)
+ONE = TopicPartition("t", 0)
 
 
 @pytest.fixture

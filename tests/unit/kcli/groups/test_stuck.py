@@ -10,6 +10,7 @@ import pytest
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
+from kcli.client.model import TopicPartition
 from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan import run_checks
 from kcli.files import documents
@@ -32,7 +33,7 @@ from tests.support.waiting import until
 SECONDS = 60
 NOW_MS = 1_800_000_000_000
 AVRO = SchemaId(2)
-PLACE = Standstill("billing", 1, ("orders", 4), 20, 40, watched_ms=1000, ahead=5, standing=0)
+PLACE = Standstill("billing", 1, TopicPartition("orders", 4), 20, 40, watched_ms=1000, ahead=5, standing=0)
 WATCHED = PLACE._replace(watched_ms=STILL_MS)
 STANDS = "Group G stands still at offset 20 of P, with a lag of 20, while it has moved on in 5 other partitions. "
 
@@ -148,7 +149,7 @@ def test_an_odd_record_is_only_a_suspicion_while_the_group_is_as_far_behind_ever
 
 
 def test_only_partitions_that_have_not_moved_are_examined():
-    keys = [("orders", index) for index in range(4)]
+    keys = [TopicPartition("orders", index) for index in range(4)]
     ends, committed = dict(zip(keys, (9, 9, 9, 0), strict=True)), dict(zip(keys, (9, 5, 5, 0), strict=True))
     offsets = GroupOffsets("billing", 1, committed, committed | {keys[1]: 4}, 1000)
     assert standstills(offsets, ends, dict.fromkeys(keys, (9,))) == [
@@ -157,7 +158,7 @@ def test_only_partitions_that_have_not_moved_are_examined():
 
 
 def test_while_producers_write_partitions_are_compared_by_the_age_of_their_unread_records():
-    fresh, slow, stuck = keys = [("orders", index) for index in range(3)]
+    fresh, slow, stuck = keys = [TopicPartition("orders", index) for index in range(3)]
     offsets = GroupOffsets("billing", 1, dict.fromkeys(keys, 5))
     old_ends = {fresh: (3,), slow: (8, 4), stuck: (9, 9, 9, 9, 0)}
     places = standstills(offsets, dict.fromkeys(keys, 10), old_ends)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Broker, Partition
+from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.client.model.moves import LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.plan.throttles import LEADER_RATE, RATE_SETTINGS
@@ -10,7 +10,7 @@ from tests.support.operator import Operator
 from tests.support.world import World
 
 MB = 1_000_000
-KEY, BROKERS = ("orders", 0), (1, 2, 3)
+KEY, BROKERS = TopicPartition("orders", 0), (1, 2, 3)
 
 
 class BusyCluster(World):

@@ -1,5 +1,6 @@
 """The texts for progress."""
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.reassignments import render_batches
 
@@ -24,7 +25,7 @@ def test_progress_has_no_time_while_replicas_fall_behind() -> None:
 
 
 def test_only_the_first_partitions_are_named() -> None:
-    assert render_batches.names([("t", index) for index in range(12)]).endswith("t-9 and 2 more")
+    assert render_batches.names([TopicPartition("t", index) for index in range(12)]).endswith("t-9 and 2 more")
 
 
 def test_a_bar_fits_into_the_terminal() -> None:

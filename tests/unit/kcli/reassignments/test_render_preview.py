@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.plan.comparison import compare
 from kcli.reassignments.plan.preview import preview
@@ -16,7 +16,7 @@ def lines(racks, size=10**9, rate=10**6):
     layout = ReplicaLayout(
         brokers, partitions, dict.fromkeys(partitions, size), rates=dict.fromkeys(partitions, rate) if rate else {}
     )
-    moves = {("t", 0): (len(racks) - 1,)}
+    moves = {TopicPartition("t", 0): (len(racks) - 1,)}
     return preview_text("Plan", preview(layout, moves), compare(layout, moves), [], None).splitlines()
 
 

@@ -8,6 +8,7 @@ from uuid import UUID
 import pytest
 
 from kcli.client.consumer.truncation import LogTruncated
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.encoding import encode_values
 from kcli.errors import ClusterChanged, Failure, Setup
 from kcli.records.ranges.identity import Replaced
@@ -96,7 +97,7 @@ def test_lost_writes_are_noticed_also_if_the_log_has_grown_again(later_batches: 
 
 def test_a_refused_record_ends_only_its_partition_and_the_next_write_continues_the_numbers() -> None:
     mixed = encode_values([b"2", bytes(500), b"3"], [1, 500, 1], 1000, 0, None)
-    other = ("t", 1)
+    other = TopicPartition("t", 1)
     with LogCluster({"t": 2}, max_message_bytes=200) as cluster, process(cluster) as writer:
         starts = writer.starts([T0, other])
         refusals = writer.write_until_refused({T0: [BATCHES[0], mixed, *BATCHES[2:]], other: BATCHES})

@@ -21,6 +21,7 @@ from kcli.client.model import (
     Synonym,
     Topic,
     TopicListing,
+    TopicPartition,
 )
 from kcli.errors import Refused
 from kcli_protocol.messages import create_partitions as growing
@@ -72,7 +73,9 @@ def test_a_broker_that_speaks_only_other_versions_is_refused() -> None:
 
 def test_a_topic_may_go_on_over_several_pages() -> None:
     """KIP-966: the cursor in the response is the start of the next request."""
-    pages = iter([page("a", 0, 1, cursor=("a", 2)), page("a", 2, cursor=("b", 0)), page("b", 0)])
+    pages = iter(
+        [page("a", 0, 1, cursor=TopicPartition("a", 2)), page("a", 2, cursor=TopicPartition("b", 0)), page("b", 0)]
+    )
     with ScriptedBroker({"DescribeTopicPartitions": lambda _: next(pages)}) as broker, admin(broker) as kafka:
         topics = kafka.describe_topics(["b", "a"], page=2)
     assert [(topic.name, [partition.id for partition in topic.partitions]) for topic in topics] == [
@@ -226,7 +229,7 @@ def test_settings_are_described() -> None:
 def test_of_the_settings_that_nobody_set_only_the_wanted_are_returned() -> None:
     rows = tuple(
         configs.DescribeConfigsResourceResult(name=name, value="1", config_source=source)
-        for name, source in (("a", 5), ("b", 5), ("c", 1))
+        for name, source in (TopicPartition("a", 5), TopicPartition("b", 5), TopicPartition("c", 1))
     )
     answer = configs.DescribeConfigsResponse(
         results=(configs.DescribeConfigsResult(resource_type=2, resource_name="t", configs=rows),)

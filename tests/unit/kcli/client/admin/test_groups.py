@@ -7,7 +7,7 @@ import pytest
 
 from kcli.client.admin import groups
 from kcli.client.admin.retries import ELECTION_S, FAILOVER_S
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupListing, GroupMember
 from kcli.errors import Refused
 from kcli_protocol.messages import consumer_group_describe as modern
@@ -147,7 +147,7 @@ def test_a_group_that_is_no_consumer_group_is_asked_for_as_a_classic_one() -> No
     assert isinstance(gone, Refused)
     assert isinstance(secret, Refused)
     assert (gone.code, gone.message, secret.code) == (69, "Group absent not found.", 30)
-    assigned = (("t", 0), ("t", 1))
+    assigned = (TopicPartition("t", 0), TopicPartition("t", 1))
     assert groups == {
         "new": Group(
             "new",
@@ -213,7 +213,9 @@ def test_offsets_are_committed_at_a_coordinator_that_may_have_moved() -> None:
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        answers = kafka.alter_group_offsets("g", {("t", 0): CommittedOffset(5, 2, "n"), ("t", 1): CommittedOffset(6)})
+        answers = kafka.alter_group_offsets(
+            "g", {TopicPartition("t", 0): CommittedOffset(5, 2, "n"), TopicPartition("t", 1): CommittedOffset(6)}
+        )
     assert {partition: no and no.code for partition, no in answers.items()} == {("t", 0): None, ("t", 1): 3}
     _, version, asked = second.asked[-1]
     assert (version, asked.generation_id_or_member_epoch, asked.member_id) == (9, -1, "")
@@ -236,10 +238,10 @@ def test_many_offsets_are_committed_in_several_requests(monkeypatch: pytest.Monk
         return committing.OffsetCommitResponse(topics=(committing.OffsetCommitResponseTopic("t", partitions=rows),))
 
     wanted = {
-        ("t", 0): CommittedOffset(5),
-        ("t", 1): CommittedOffset(6, -1, "n" * 100),
-        ("t", 2): CommittedOffset(7),
-        ("t", 3): CommittedOffset(8),
+        TopicPartition("t", 0): CommittedOffset(5),
+        TopicPartition("t", 1): CommittedOffset(6, -1, "n" * 100),
+        TopicPartition("t", 2): CommittedOffset(7),
+        TopicPartition("t", 3): CommittedOffset(8),
     }
     with (
         ScriptedBroker({"OffsetCommit": committed}) as second,
@@ -262,9 +264,9 @@ def test_the_offsets_of_a_group_are_forgotten_or_it_is_said_why_not() -> None:
         ScriptedBroker(coordinated(second)) as first,
         admin(first) as kafka,
     ):
-        answers = kafka.delete_group_offsets("g", [("t", 0), ("t", 1)])
+        answers = kafka.delete_group_offsets("g", [TopicPartition("t", 0), TopicPartition("t", 1)])
         with pytest.raises(Refused):
-            kafka.delete_group_offsets("g", [("t", 0)])
+            kafka.delete_group_offsets("g", [TopicPartition("t", 0)])
     assert {partition: no and no.code for partition, no in answers.items()} == {("t", 0): None, ("t", 1): 86}
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kcli.client.model import CreatedTopic, NewTopic
+from kcli.client.model import CreatedTopic, NewTopic, TopicPartition
 from kcli_protocol.messages import alter_partition_reassignments as altering
 from kcli_protocol.messages import create_partitions as growing
 from kcli_protocol.messages import create_topics as creating
@@ -31,7 +31,7 @@ class World:
         self._rng = random.Random(seed)
         self.topics: dict[str, int] = {}
         self.groups = {"g"}
-        self.moving = {("t", 0)}
+        self.moving = {TopicPartition("t", 0)}
         self.broker = ScriptedBroker(
             {
                 "CreateTopics": lambda asked: self.changed(self.create, asked),
@@ -127,7 +127,7 @@ def test_a_change_is_made_once_and_reported_as_it_was(seed: int) -> None:
         assert (created.partitions, world.topics) == (2, {"t": 2})
         assert kafka.create_partitions({"t": 5}) == {"t": None}
         assert world.topics == {"t": 5}
-        assert kafka.alter_partition_reassignments({("t", 0): None}) == {("t", 0): None}
+        assert kafka.alter_partition_reassignments({TopicPartition("t", 0): None}) == {("t", 0): None}
         assert kafka.list_partition_reassignments() == ()
         assert kafka.delete_groups(["g"]) == {"g": None}
         assert kafka.delete_topics(["t"]) == {"t": None}

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.errors import Refused, Unreachable
 from kcli_protocol.messages import alter_partition_reassignments as altering
@@ -25,7 +26,7 @@ def test_leaders_are_elected_by_topic() -> None:
         replica_election_results=(electing.ReplicaElectionResult("orders", rows),),
     )
     with ScriptedBroker({"ElectLeaders": answer}) as broker, admin(broker) as kafka:
-        answers = kafka.elect_leaders("UNCLEAN", [("orders", 0), ("orders", 1)])
+        answers = kafka.elect_leaders("UNCLEAN", [TopicPartition("orders", 0), TopicPartition("orders", 1)])
         assert errors_of(answers) == {
             ("orders", 0): None,
             ("orders", 1): (84, "Leader election not needed for topic partition."),
@@ -74,8 +75,10 @@ def test_moves_are_begun_and_cancelled() -> None:
         responses=(altering.ReassignableTopicResponse("orders", rows),), error_message=None
     )
     with ScriptedBroker({"AlterPartitionReassignments": answer}) as broker, admin(broker) as kafka:
-        answers = kafka.alter_partition_reassignments({("orders", 0): (2, 3), ("orders", 1): None})
-        kafka.alter_partition_reassignments({("orders", 0): (2,)}, allow_factor_change=False)
+        answers = kafka.alter_partition_reassignments(
+            {TopicPartition("orders", 0): (2, 3), TopicPartition("orders", 1): None}
+        )
+        kafka.alter_partition_reassignments({TopicPartition("orders", 0): (2,)}, allow_factor_change=False)
         assert kafka.alter_partition_reassignments({}) == {}
     assert errors_of(answers) == {("orders", 0): None, ("orders", 1): (85, "No reassignment is in progress.")}
     first, second = broker.asked[1][2], broker.asked[2][2]
@@ -132,7 +135,7 @@ def test_replicas_move_between_directories() -> None:
         ScriptedBroker({"Metadata": lambda _: known((2, second))}) as first,
         admin(first) as kafka,
     ):
-        answers = kafka.alter_replica_log_dirs(2, {("orders", 0): "/b", ("audit", 1): "/a"})
+        answers = kafka.alter_replica_log_dirs(2, {TopicPartition("orders", 0): "/b", TopicPartition("audit", 1): "/a"})
     assert {partition: no and no.code for partition, no in answers.items()} == {("orders", 0): None, ("audit", 1): 57}
     asked = second.asked[1][2]
     assert [(row.path, row.topics[0].name) for row in asked.dirs] == [("/a", "audit"), ("/b", "orders")]

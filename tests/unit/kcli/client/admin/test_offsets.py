@@ -4,6 +4,7 @@ import pytest
 
 from kcli.client.admin import routing
 from kcli.client.admin.retries import ELECTION_S
+from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
 from kcli.errors import Refused, Unreachable
 from kcli_protocol.messages import delete_records as deleting
@@ -57,7 +58,7 @@ def test_times_are_looked_up_in_portions_that_fit_the_queue_for_tiered_logs() ->
         accepted = [row(index, offset=5) for index in indexes[:free_places]]
         return answer(*accepted, *(row(index, -1) for index in indexes[free_places:]))
 
-    keys = [("t", index) for index in range(110)]
+    keys = [TopicPartition("t", index) for index in range(110)]
     with (
         ScriptedBroker({"ListOffsets": look_up}) as leader,
         ScriptedBroker({"Metadata": lambda _: led(leader, *[1] * len(keys))}) as first,
@@ -74,7 +75,14 @@ def test_each_partition_is_answered_for() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, 1, 1)}) as first,
         admin(first) as kafka,
     ):
-        offsets = kafka.list_offsets({("t", 0): -1, ("t", 1): -1, ("t", 2): 9, ("t", 3): -1})
+        offsets = kafka.list_offsets(
+            {
+                TopicPartition("t", 0): -1,
+                TopicPartition("t", 1): -1,
+                TopicPartition("t", 2): 9,
+                TopicPartition("t", 3): -1,
+            }
+        )
     assert codes_of(offsets) == {
         ("t", 0): LogPosition(5, -1, 7),
         ("t", 1): 1,
@@ -93,7 +101,7 @@ def test_a_leader_that_moved_is_asked_for_again() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert codes_of(kafka.list_offsets({("t", 0): -1})) == {("t", 0): LogPosition(3, -1, 7)}
+        assert codes_of(kafka.list_offsets({TopicPartition("t", 0): -1})) == {("t", 0): LogPosition(3, -1, 7)}
     assert [name for name, *_ in first.asked].count("Metadata") == 2
 
 
@@ -106,7 +114,7 @@ def test_a_partition_without_leader_is_waited_for_alone_and_once() -> None:
         admin(first, time=time) as kafka,
     ):
         for _ in range(2):
-            assert codes_of(kafka.list_offsets({("t", 0): -1, ("t", 1): -1})) == {
+            assert codes_of(kafka.list_offsets({TopicPartition("t", 0): -1, TopicPartition("t", 1): -1})) == {
                 ("t", 0): LogPosition(5, -1, 7),
                 ("t", 1): 5,
             }
@@ -123,7 +131,7 @@ def test_a_partition_whose_replicas_are_all_away_is_not_waited_for() -> None:
         partitions = known.topics[0].partitions
         partitions[1].replica_nodes = partitions[1].offline_replicas = [7]
         with ScriptedBroker({"Metadata": known}) as first, admin(first, time=time) as kafka:
-            assert codes_of(kafka.list_offsets({("t", 0): -1, ("t", 1): -1})) == {
+            assert codes_of(kafka.list_offsets({TopicPartition("t", 0): -1, TopicPartition("t", 1): -1})) == {
                 ("t", 0): LogPosition(5, -1, 7),
                 ("t", 1): 5,
             }
@@ -137,7 +145,7 @@ def test_a_silent_broker_holds_up_only_its_own_partitions() -> None:
         ScriptedBroker({"Metadata": lambda _: led_by(well, mute)}) as first,
         admin(first, settings={"request.timeout.ms": "1000"}) as kafka,
     ):
-        offsets = kafka.list_offsets({("t", 0): -1, ("t", 1): -1})
+        offsets = kafka.list_offsets({TopicPartition("t", 0): -1, TopicPartition("t", 1): -1})
     assert codes_of(offsets) == {("t", 0): LogPosition(5, -1, 7), ("t", 1): 13}
     assert "did not answer ListOffsets" in offsets["t", 1].message
 
@@ -152,7 +160,7 @@ def test_an_address_that_cannot_be_reached_is_laid_at_its_brokers_door() -> None
             Unreachable, match=f"the address of broker 1, as the broker at .*:{first.address[1]} reports it"
         ) as no,
     ):
-        kafka.list_offsets({("t", 0): -1})
+        kafka.list_offsets({TopicPartition("t", 0): -1})
     assert "advertised.listeners" in (no.value.advice or "")
 
 
@@ -167,7 +175,7 @@ def test_many_partitions_are_asked_for_in_several_requests(monkeypatch: pytest.M
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, 1, 1, 1, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert len(kafka.list_offsets({("t", index): -1 for index in range(5)})) == 5
+        assert len(kafka.list_offsets({TopicPartition("t", index): -1 for index in range(5)})) == 5
     assert [len(asked.topics[0].partitions) for _, _, asked in leader.asked[1:]] == [2, 2, 1]
 
 
@@ -177,7 +185,7 @@ def test_an_old_broker_is_not_asked_for_what_it_does_not_know() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert codes_of(kafka.list_offsets({("t", 0): MAX_TIMESTAMP})) == {("t", 0): 35}
+        assert codes_of(kafka.list_offsets({TopicPartition("t", 0): MAX_TIMESTAMP})) == {("t", 0): 35}
     assert [name for name, *_ in leader.asked] == ["ApiVersions"]
 
 
@@ -189,7 +197,10 @@ def test_records_are_deleted_at_leaders() -> None:
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert codes_of(kafka.delete_records({("t", 0): 4, ("t", 1): 9})) == {("t", 0): 4, ("t", 1): 1}
+        assert codes_of(kafka.delete_records({TopicPartition("t", 0): 4, TopicPartition("t", 1): 9})) == {
+            ("t", 0): 4,
+            ("t", 1): 1,
+        }
     assert [(r.partition_index, r.offset) for r in leader.asked[-1][2].topics[0].partitions] == [(0, 4), (1, 9)]
 
 
@@ -204,7 +215,7 @@ def test_a_deletion_of_all_records_that_is_asked_for_twice_deletes_no_more() -> 
         ScriptedBroker({"Metadata": lambda _: led(leader, 1)}) as first,
         admin(first) as kafka,
     ):
-        assert kafka.delete_records({("t", 0): -1}) == {("t", 0): 7}
+        assert kafka.delete_records({TopicPartition("t", 0): -1}) == {("t", 0): 7}
     asked = [message for name, _, message in leader.asked if name == "DeleteRecords"]
     assert [request.topics[0].partitions[0].offset for request in asked] == [7, 7]
 
@@ -221,7 +232,12 @@ def fetched(asked: fetching.FetchRequest) -> fetching.FetchResponse:
 
 
 def test_records_are_read_where_the_leader_is() -> None:
-    places = [(("t", 0), 7), (("t", 1), 8), (("t", 0), 9), (("t", 2), 5)]
+    places = [
+        (TopicPartition("t", 0), 7),
+        (TopicPartition("t", 1), 8),
+        (TopicPartition("t", 0), 9),
+        (TopicPartition("t", 2), 5),
+    ]
     with (
         ScriptedBroker({"Fetch": fetched}) as leader,
         ScriptedBroker({"Metadata": lambda _: led(leader, 1, 1, 1)}) as first,

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from kcli.client.admin import routing
-from kcli.client.model import NewTopic
+from kcli.client.model import NewTopic, TopicPartition
 from kcli.errors import Refused
 from kcli_protocol.messages import alter_partition_reassignments as altering
 from kcli_protocol.messages import create_topics as creating
@@ -51,12 +51,12 @@ CHANGES: dict[str, tuple[Callable[[Any], Any], Any, Any]] = {
         moving.ListPartitionReassignmentsResponse(),
     ),
     "AlterPartitionReassignments": (
-        lambda kafka: kafka.alter_partition_reassignments({("a", 0): (1,)}),
+        lambda kafka: kafka.alter_partition_reassignments({TopicPartition("a", 0): (1,)}),
         altering.AlterPartitionReassignmentsResponse(error_code=NOT_CONTROLLER),
         altering.AlterPartitionReassignmentsResponse(responses=(MOVED,)),
     ),
     "ElectLeaders": (
-        lambda kafka: kafka.elect_leaders("PREFERRED", [("a", 0)]),
+        lambda kafka: kafka.elect_leaders("PREFERRED", [TopicPartition("a", 0)]),
         electing.ElectLeadersResponse(
             replica_election_results=(electing.ReplicaElectionResult("a", (electing.PartitionResult(0, 41),)),)
         ),
@@ -74,7 +74,7 @@ def test_who_is_not_the_controller_names_it_and_it_is_asked(name: str) -> None:
         ScriptedBroker({name: refusal, "Metadata": lambda _: controlled(controller)}) as other,
         admin(other) as kafka,
     ):
-        assert ask(kafka) in ("a", {"a": None}, {("a", 0): None}, ())
+        assert ask(kafka) in ("a", {"a": None}, {TopicPartition("a", 0): None}, ())
         ask(kafka)
     assert [asked for asked, *_ in other.asked] == ["ApiVersions", "Metadata", name, "Metadata"]
     assert [asked for asked, *_ in controller.asked] == ["ApiVersions", name, name]

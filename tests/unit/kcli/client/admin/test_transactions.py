@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
 from kcli.errors import Refused
 from kcli_protocol.messages import describe_producers as producing
@@ -88,14 +89,14 @@ def test_producers_are_returned_by_the_leader_or_by_a_replica() -> None:
     states = (producing.ProducerState(8, 1, 2, 3000, 4, 5), producing.ProducerState(7, 1, 2, 3000, 4, -1))
     rows = (producing.PartitionResponse(0, 0, None, states),)
     answer = producing.DescribeProducersResponse(topics=(producing.TopicResponse("t", rows),))
-    expected = {("t", 0): (ActiveProducer(7, 1, 4, 2, 3000, None), ActiveProducer(8, 1, 4, 2, 3000, 5))}
+    expected = {TopicPartition("t", 0): (ActiveProducer(7, 1, 4, 2, 3000, None), ActiveProducer(8, 1, 4, 2, 3000, 5))}
     with (
         ScriptedBroker({"DescribeProducers": answer}) as second,
         ScriptedBroker(around(second)) as first,
         admin(first) as kafka,
     ):
-        assert kafka.describe_producers([("t", 0)]) == expected
-        assert kafka.describe_producers([("t", 0)], 1) == expected
+        assert kafka.describe_producers([TopicPartition("t", 0)]) == expected
+        assert kafka.describe_producers([TopicPartition("t", 0)], 1) == expected
 
 
 def test_a_marker_aborts_and_is_written_once() -> None:
@@ -110,12 +111,12 @@ def test_a_marker_aborts_and_is_written_once() -> None:
         ScriptedBroker(around(second)) as first,
         admin(first) as kafka,
     ):
-        kafka.abort_transaction(("t", 0), 7, 1, 4)
+        kafka.abort_transaction(TopicPartition("t", 0), 7, 1, 4)
         (marker,) = second.asked[-1][2].markers
         assert (marker.producer_id, marker.producer_epoch, marker.coordinator_epoch) == (7, 1, 4)
         assert not marker.transaction_result
         with pytest.raises(Refused):
-            kafka.abort_transaction(("t", 0), 7, 1, 4)
+            kafka.abort_transaction(TopicPartition("t", 0), 7, 1, 4)
 
 
 def test_a_producer_is_fenced_by_a_new_epoch() -> None:

@@ -66,7 +66,7 @@ def test_a_small_response_after_a_large_one_ends_the_wait() -> None:
 def test_small_answers_lose_nothing() -> None:
     with LogCluster({"t": 2}) as cluster, reader(cluster, {"max.partition.fetch.bytes": "1"}) as consumer:
         values = filled(cluster)
-        consumer.fetcher.assign({T0: 0, ("t", 1): 0})
+        consumer.fetcher.assign({T0: 0, TopicPartition("t", 1): 0})
         assert consumer.until(T0, 50) == values
 
 
@@ -185,9 +185,9 @@ def test_messages_from_before_kafka_0_11_are_read_like_all_others() -> None:
 def test_dropped_partitions_are_read_no_more() -> None:
     with LogCluster({"t": 2}) as cluster, reader(cluster) as consumer:
         filled(cluster)
-        consumer.fetcher.assign({T0: 0, ("t", 1): 0})
+        consumer.fetcher.assign({T0: 0, TopicPartition("t", 1): 0})
         consumer.until(T0, 50)
-        consumer.fetcher.drop([("t", 1)])
+        consumer.fetcher.drop([TopicPartition("t", 1)])
         with cluster.lock:
             cluster.logs[T0].append(batch([b"more"]))
             cluster.logs["t", 1].append(batch([b"unseen"]))
@@ -198,7 +198,7 @@ def test_offsets_are_looked_up() -> None:
     with LogCluster({"t": 2}, nodes=2) as cluster, reader(cluster) as consumer:
         filled(cluster)
         cluster.log_start[T0] = 7
-        keys = [T0, ("t", 1)]
+        keys = [T0, TopicPartition("t", 1)]
         look_up = consumer.fetcher.look_up_offsets
         assert {key: row.offset for key, row in look_up(dict.fromkeys(keys, EARLIEST)).items()} == {T0: 7, keys[1]: 0}
         assert {key: row.offset for key, row in look_up(dict.fromkeys(keys, LATEST)).items()} == dict.fromkeys(keys, 50)
@@ -308,7 +308,7 @@ def test_a_topic_that_appears_later_is_read_from_its_first_record() -> None:
             cluster.add_topic("ac", 1)
             values = filled(cluster, topic="ac")
         discovered(consumer, subscription, 2)
-        assert consumer.until(("ac", 0), 50) == values
+        assert consumer.until(TopicPartition("ac", 0), 50) == values
 
 
 @pytest.mark.parametrize(

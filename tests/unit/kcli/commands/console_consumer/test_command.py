@@ -10,6 +10,7 @@ from collections.abc import Iterable
 import jsonschema
 import pytest
 
+from kcli.client.model import TopicPartition
 from tests.support.consoles import SCHEMAS, SECONDS, Kcli, fill, numbers
 from tests.support.log_broker import LogCluster
 from tests.support.waiting import until
@@ -69,14 +70,14 @@ def test_a_number_is_read_as_milliseconds_with_a_warning_if_that_is_in_1970(kcli
 @pytest.mark.parametrize("options", ["", "--output json"])
 def test_until_latest_prints_no_later_records(kcli: Kcli, options: str) -> None:
     fill(kcli.cluster, *numbers(20))
-    kcli.cluster.ends["t", 0] = 7
+    kcli.cluster.ends[TopicPartition("t", 0)] = 7
     out, _, code = kcli.consume(f"--from-beginning --until latest {options}")
     assert (len(out.splitlines()), code) == (7, 0)
 
 
 def test_records_behind_an_open_transaction_are_reported(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(20))
-    kcli.cluster.stable["t", 0] = 7
+    kcli.cluster.stable[TopicPartition("t", 0)] = 7
     out, err, code = kcli.consume("--from-beginning --until latest --isolation-level read_committed")
     assert (len(out.splitlines()), code) == (7, 0)
     assert err.splitlines() == [
@@ -101,7 +102,7 @@ def test_a_partition_without_a_leader_is_reported_and_the_others_are_read(
 ) -> None:
     kcli.cluster.add_topic("two", 2)
     fill(kcli.cluster, *numbers(20), topic="two", partition=1)
-    kcli.cluster.leaders["two", 0] = -1
+    kcli.cluster.leaders[TopicPartition("two", 0)] = -1
     out, err, code = kcli(f"console-consumer --topic two --timeout-ms 500 {options}")
     assert [int(line) for line in out.splitlines()] == list(expected)
     assert err.splitlines()[0] == "two-0 has no leader: it was not read to the end."
@@ -118,10 +119,10 @@ def test_a_mistyped_topic_gets_a_suggestion(kcli: Kcli) -> None:
 
 def test_finding_offsets_does_not_use_up_the_timeout(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(3))
-    kcli.cluster.leaders["t", 0] = -1
+    kcli.cluster.leaders[TopicPartition("t", 0)] = -1
     with kcli.running("console-consumer --topic t --offset -2 --timeout-ms 300") as process:
         until(lambda: len(kcli.cluster.nodes[0].asked) > 3, SECONDS, "looks for the leader")
-        kcli.cluster.leaders["t", 0] = 0
+        kcli.cluster.leaders[TopicPartition("t", 0)] = 0
         assert process.communicate(timeout=SECONDS) == (b"1\n2\n", b"Processed a total of 2 messages\n")
         assert process.returncode == 0
 
@@ -231,7 +232,7 @@ def test_unprintable_records_can_be_skipped(kcli: Kcli) -> None:
 
 def test_a_read_error_is_printed_before_the_total(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(1))
-    kcli.cluster.fetch_error["t", 0] = [29]
+    kcli.cluster.fetch_error[TopicPartition("t", 0)] = [29]
     out, err, code = kcli.consume("--from-beginning --until latest")
     message = "Not authorized to access topics: [t]\nProcessed a total of 0 messages\n"
     assert (out, err, code) == (b"", message, 1)

@@ -4,10 +4,11 @@ from random import Random
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedRecords
 from tests.support.thorough import seeds
 
-T0, T1 = ("t", 0), ("t", 1)
+T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
 def rows(key: tuple[str, int], first: int, *texts: bytes) -> PrintedRecords:

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.producer.partitioner import partition_for_key
 from tests.support.consoles import SECONDS, fill, numbers
 from tests.support.log_broker import OUT_OF_RANGE
@@ -48,10 +49,10 @@ def test_records_that_are_deleted_meanwhile_are_counted_and_the_rest_is_searched
 
     class Retention(list):
         def pop(self, index):
-            kcli.cluster.log_start["t", 0] = 10
+            kcli.cluster.log_start[TopicPartition("t", 0)] = 10
             return super().pop(index)
 
-    kcli.cluster.fetch_error["t", 0] = Retention([OUT_OF_RANGE])
+    kcli.cluster.fetch_error[TopicPartition("t", 0)] = Retention([OUT_OF_RANGE])
     out, err, code = kcli.consume("--since 0 --until latest --grep 1")
     assert (out, code) == (b"late 1\n", 0)
     assert err.splitlines()[-1] == (
@@ -62,7 +63,7 @@ def test_records_that_are_deleted_meanwhile_are_counted_and_the_rest_is_searched
 
 def test_a_search_that_ends_early_says_so(kcli):
     fill(kcli.cluster, *numbers(3))
-    kcli.cluster.ends["t", 0] = 9
+    kcli.cluster.ends[TopicPartition("t", 0)] = 9
     _, err, _ = kcli.consume("--from-beginning --until latest --grep x --timeout-ms 200")
     assert err.endswith("0 records match. The search ended early. Not searched to the end: t-0.\n")
 

@@ -8,6 +8,7 @@ from unittest import mock
 import jsonschema
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from tests.support.terminal import TerminalText
 from tests.support.world import Script, World, run
@@ -195,7 +196,7 @@ def test_names_are_escaped_on_a_terminal_but_not_in_a_pipe(world: World, tmp_pat
 
 
 def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_path, monkeypatch) -> None:
-    world.committed["busy"] = {("t", 0): CommittedOffset(5)}
+    world.committed["busy"] = {TopicPartition("t", 0): CommittedOffset(5)}
     monkeypatch.setattr("sys.stdin", TerminalText(""))
     line = "--reset-offsets --group busy --topic t:0 --shift-by 1"
     out, err, code = run_command(f"{line} --dry-run", world, tmp_path)

@@ -6,7 +6,7 @@ import random
 import pytest
 
 from kcli.client.consumer.truncation import LogPosition
-from kcli.client.model import NewTopic, Partition, Setting, Topic
+from kcli.client.model import NewTopic, Partition, Setting, Topic, TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch, own_records
 from kcli.commands.copy import journal, plan, schema_ids
 from kcli.commands.copy.comparison import compare
@@ -116,7 +116,9 @@ def test_an_interrupted_copy_gets_no_gap_and_a_repeated_one_no_duplicate(
     bounds: Bounds, is_complete: bool, expected: tuple[int, int]
 ) -> None:
     chosen = [OffsetRange("a", 0, 70, 200), OffsetRange("a", 1, 0, 5)]
-    ranges = plan.remaining_ranges(chosen, bounds, {("a", 0): OffsetRange("a", 0, 40, 100)}, is_complete=is_complete)
+    ranges = plan.remaining_ranges(
+        chosen, bounds, {TopicPartition("a", 0): OffsetRange("a", 0, 40, 100)}, is_complete=is_complete
+    )
     assert ranges == [OffsetRange("a", 0, *expected), chosen[1]]
 
 
@@ -161,7 +163,7 @@ def test_a_new_topic_accepts_the_timestamps_that_the_source_accepts(source_ms: s
 
 
 def test_a_partition_that_ended_before_the_first_offset_continues_there() -> None:
-    chosen, earlier = [OffsetRange("a", 0, 70, 200)], {("a", 0): OffsetRange("a", 0, 40, 40)}
+    chosen, earlier = [OffsetRange("a", 0, 70, 200)], {TopicPartition("a", 0): OffsetRange("a", 0, 40, 40)}
     assert plan.remaining_ranges(chosen, Bounds(from_offset=70), earlier, is_complete=True) == chosen
 
 
@@ -243,5 +245,9 @@ def test_the_journal_of_an_earlier_release_is_read_and_new_fields_are_kept() -> 
     state = journal.from_document(released)
     assert (state.remaining["a", 0].start, state.round.writes["b", 0].records, state.read) == (5, 2, {})
     left = [LeftRecords(OffsetRange("a", 0, 3, 4), "too large")]
-    state = state._replace(read={("a", 0): LogPosition(7, 2, is_exact=True)}, first_copies={("b", 0): 0}, left=left)
+    state = state._replace(
+        read={TopicPartition("a", 0): LogPosition(7, 2, is_exact=True)},
+        first_copies={TopicPartition("b", 0): 0},
+        left=left,
+    )
     assert journal.from_document(json.loads(json.dumps(journal.to_document(state)))) == state

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.planning import read_snapshot
@@ -13,7 +13,7 @@ from kcli.errors import Setup
 from kcli.files import documents
 from kcli.reassignments.model import ClusterLayout, Disk, Policy, ReplicaLayout
 
-ORDERS, LOST = ("orders", 0), ("lost", 0)
+ORDERS, LOST = TopicPartition("orders", 0), TopicPartition("lost", 0)
 STORED = (StoredReplica(*ORDERS, 500, 0, False),)
 CLUSTER = ClusterLayout(
     "cluster-1",

@@ -1,9 +1,10 @@
 """Replicas are compared up to the shortest one, and every difference is found."""
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.replicas import BatchComparison, BatchDifference, BatchSummary, LargestLag, ReplicaBatches
 from kcli.commands.replica_verification import plan, render
 
-ONE = ("orders", 0)
+ONE = TopicPartition("orders", 0)
 A, B, C = BatchSummary(4, 5, 11), BatchSummary(5, 6, 12), BatchSummary(9, 10, 13)
 
 
@@ -41,5 +42,7 @@ def test_nothing_is_compared_after_different_offsets() -> None:
 
 
 def test_the_first_of_the_largest_lags_is_reported() -> None:
-    ends = {("a", 0): 5, ("b", 0): 9, ("c", 0): 9}
-    assert plan.lag({("a", 0): 5, ("b", 0): 2, ("c", 0): 2}, ends) == LargestLag(7, ("b", 0), 2)
+    ends = {TopicPartition("a", 0): 5, TopicPartition("b", 0): 9, TopicPartition("c", 0): 9}
+    assert plan.lag(
+        {TopicPartition("a", 0): 5, TopicPartition("b", 0): 2, TopicPartition("c", 0): 2}, ends
+    ) == LargestLag(7, TopicPartition("b", 0), 2)

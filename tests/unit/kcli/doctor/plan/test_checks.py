@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from kcli.client.model import Broker, Cluster, Partition, Quorum, QuorumReplica, Topic, TopicDescription
+from kcli.client.model import Broker, Cluster, Partition, Quorum, QuorumReplica, Topic, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.doctor import plan as doctor
 from kcli.doctor import processes, render
@@ -194,7 +194,7 @@ def test_two_snapshots_show_whether_a_group_makes_progress() -> None:
         return Snapshot(
             NOW,
             seen_ms,
-            groups=(GroupProgress("g", "Stable", 1, {("t", 0): offset}, (behind,)),),
+            groups=(GroupProgress("g", "Stable", 1, {TopicPartition("t", 0): offset}, (behind,)),),
             earlier=EarlierSnapshots(earlier, earlier),
         )
 
@@ -210,7 +210,9 @@ def test_a_group_that_is_stuck_in_a_rebalance_is_reported() -> None:
     """A member that processes records and does not poll delays the rebalance by up to max.poll.interval.ms."""
 
     def at(seen_ms: int, state: str, offset: int, last: Snapshot | None = None) -> Snapshot:
-        reader = GroupProgress("g", state, 2, {("t", 0): offset}, (UnreadPartition("t", 0, offset, 0, 400),))
+        reader = GroupProgress(
+            "g", state, 2, {TopicPartition("t", 0): offset}, (UnreadPartition("t", 0, offset, 0, 400),)
+        )
         return Snapshot(NOW, seen_ms, groups=(reader,), earlier=EarlierSnapshots(last))
 
     before = at(0, "PreparingRebalance", 5)
@@ -228,7 +230,11 @@ def test_a_group_that_is_stuck_in_a_rebalance_is_reported() -> None:
 
 def test_unread_records_past_their_retention_are_reported() -> None:
     late = GroupProgress(
-        "g", "Stable", 1, {("t", 0): 5}, (UnreadPartition("t", 0, 5, 0, 9, is_old=True, since_ms=NOW - 2 * DAY),)
+        "g",
+        "Stable",
+        1,
+        {TopicPartition("t", 0): 5},
+        (UnreadPartition("t", 0, 5, 0, 9, is_old=True, since_ms=NOW - 2 * DAY),),
     )
     kept = {"t": {"cleanup.policy": "delete", "retention.ms": str(DAY)}}
     assert findings("retention", groups=(late,), topic_settings=kept)[0] == (

@@ -6,7 +6,17 @@ transactions are open, disks fill as logs grow, and clocks are not quite the sam
 
 import pytest
 
-from kcli.client.model import Broker, Cluster, Partition, Quorum, QuorumReplica, Setting, Topic, TopicDescription
+from kcli.client.model import (
+    Broker,
+    Cluster,
+    Partition,
+    Quorum,
+    QuorumReplica,
+    Setting,
+    Topic,
+    TopicDescription,
+    TopicPartition,
+)
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.client.model.transactions import BlockingTransaction
 from kcli.doctor import plan as doctor
@@ -52,7 +62,11 @@ def topic(name: str, partitions: int) -> TopicDescription:
 def group(group: str, state: str, committed: int) -> GroupProgress:
     """A group that is 500 records behind, which were written within the last second."""
     return GroupProgress(
-        group, state, 2, {("orders", 0): committed}, (UnreadPartition("orders", 0, committed, 0, committed + 500),)
+        group,
+        state,
+        2,
+        {TopicPartition("orders", 0): committed},
+        (UnreadPartition("orders", 0, committed, 0, committed + 500),),
     )
 
 
@@ -82,7 +96,7 @@ def snapshot(seen_ms: int, earlier: EarlierSnapshots = EarlierSnapshots()) -> Sn
             group("deployed-again", "PreparingRebalance", records),
             group("idle", "Empty", records),
         ),
-        blocking_transactions=(BlockingTransaction("app-1", 900, 40, 59_100, 300, (("orders", 0),)),),
+        blocking_transactions=(BlockingTransaction("app-1", 900, 40, 59_100, 300, (TopicPartition("orders", 0),)),),
         quotas={(("user", None),): {"producer_byte_rate": 50e6, "consumer_byte_rate": 100e6}},
         machine=LocalMachine(
             (BrokerProcess(1, 77, ResourceUse(900, 100_000), ResourceUse(300, 262_144)),), 16 * GB, 4 * GB

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 import pytest
 
-from kcli.client.model import Broker, Cluster, Partition, Topic, TopicDescription
+from kcli.client.model import Broker, Cluster, Partition, Topic, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.doctor import plan
 from kcli.doctor.model import Snapshot
@@ -32,7 +32,7 @@ def cluster(
         topics=(TopicDescription(Topic("orders", "", rows), (), 1, {}),),
         topic_settings={"orders": settings},
         directories={broker.id: (directory(broker.id),) for broker in brokers},
-        rates={("orders", index): rate for index, (_, _, rate) in enumerate(partitions)},
+        rates={TopicPartition("orders", index): rate for index, (_, _, rate) in enumerate(partitions)},
     )
 
 

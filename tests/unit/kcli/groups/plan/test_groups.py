@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Broker, Partition, Topic
+from kcli.client.model import Broker, Partition, Topic, TopicPartition
 from kcli.client.model.groups import CommittedOffset, Group, GroupMember, PartitionProgress
 from kcli.errors import Usage
 from kcli.groups.plan import groups
@@ -50,12 +50,12 @@ def test_partitions_of_a_scope_are_numbers(text: str, complaint: str) -> None:
 
 
 def test_members_are_sorted_by_partitions_and_unassigned_partitions_come_last() -> None:
-    few = GroupMember("a", None, "c", "h", (("t", 2),))
-    many = GroupMember("b", None, "c", "h", (("t", 0), ("t", 1)))
+    few = GroupMember("a", None, "c", "h", (TopicPartition("t", 2),))
+    many = GroupMember("b", None, "c", "h", (TopicPartition("t", 0), TopicPartition("t", 1)))
     idle = GroupMember("c", None, "c", "h", ())
     group = Group("g", "Classic", "Stable", "range", (few, idle, many), Broker(1, "h", 1))
-    committed = {("t", 1): CommittedOffset(4), ("u", 0): CommittedOffset(9)}
-    rows = groups.partition_progress(group, committed, {("t", 0): 5, ("t", 1): 6})
+    committed = {TopicPartition("t", 1): CommittedOffset(4), TopicPartition("u", 0): CommittedOffset(9)}
+    rows = groups.partition_progress(group, committed, {TopicPartition("t", 0): 5, TopicPartition("t", 1): 6})
     assert rows == (
         PartitionProgress("t", 0, None, 5, many),
         PartitionProgress("t", 1, CommittedOffset(4), 6, many),

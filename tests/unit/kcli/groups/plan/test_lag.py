@@ -2,13 +2,13 @@
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import CommittedOffset, Group, GroupLag, GroupMember, PartitionLag
 from kcli.groups.plan import lag
 from kcli.groups.plan.lag import OffsetSnapshot
 from kcli.groups.plan.unread_records import KnownLog, LogBatch, LogPiece
 
-ONE, TWO = ("t", 0), ("t", 1)
+ONE, TWO = TopicPartition("t", 0), TopicPartition("t", 1)
 T0 = 1_700_000_000_000  # a time later than the first release of Kafka
 
 
@@ -125,10 +125,12 @@ def test_a_committed_offset_beyond_the_end_of_the_log_is_reported() -> None:
 
 
 def test_the_lag_of_an_assigned_partition_without_a_committed_offset_is_unknown_unless_it_is_empty() -> None:
-    groups = {"g": group("g", ONE, TWO, ("t", 2))}
-    after = OffsetSnapshot(0, {"g": {}}, {ONE: 10, TWO: 0, ("t", 2): 7})
+    groups = {"g": group("g", ONE, TWO, TopicPartition("t", 2))}
+    after = OffsetSnapshot(0, {"g": {}}, {ONE: 10, TWO: 0, TopicPartition("t", 2): 7})
     assert lag.uncommitted_partitions(groups, after) == {ONE, ("t", 2)}
-    (group_lag,) = lag.group_lags(groups, None, after, {ONE: KnownLog(0, 10), ("t", 2): KnownLog(7, 7)}, 0)
+    (group_lag,) = lag.group_lags(
+        groups, None, after, {ONE: KnownLog(0, 10), TopicPartition("t", 2): KnownLog(7, 7)}, 0
+    )
     assert [(row.committed, row.lag) for row in group_lag.partitions or ()] == [(None, None), (None, 0), (None, 0)]
     assert lag.unknown_lags([group_lag], None, None) == {}
     assert lag.unknown_lags([group_lag], 5, None) == {"no committed offset yet": ["g at t-0"]}

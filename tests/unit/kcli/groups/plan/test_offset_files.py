@@ -6,11 +6,12 @@ import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 from kcli.groups.plan import offset_files, resets
 from tests.support.thorough import tries
 
-ONE = ("t", 0)
+ONE = TopicPartition("t", 0)
 
 names = st.text(st.characters(codec="utf-8", exclude_categories=["Cc", "Cs", "Zl", "Zp"]), min_size=1).filter(
     lambda text: text.strip() == text and not text.startswith("\ufeff")

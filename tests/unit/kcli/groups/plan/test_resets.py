@@ -2,12 +2,13 @@
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, OffsetReset
 from kcli.client.model.offsets import LogPosition
 from kcli.errors import Failure, Usage
 from kcli.groups.plan import resets
 
-ONE, TWO = ("t", 0), ("t", 1)
+ONE, TWO = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
 @pytest.mark.parametrize("text", ["2023-02-29T00:00:00.000", "2023-13-01T00:00", "2023-01-01T24:00:00.000", "x T1"])
@@ -58,7 +59,7 @@ def test_only_committed_offsets_can_be_shifted() -> None:
 
 
 def test_a_time_after_all_records_means_the_end() -> None:
-    found = {ONE: LogPosition(4, 100), TWO: LogPosition(-1), ("t", 2): LogPosition(-1)}
+    found = {ONE: LogPosition(4, 100), TWO: LogPosition(-1), TopicPartition("t", 2): LogPosition(-1)}
     assert resets.offsets_at_time(found, {ONE: 9, TWO: 8}) == ({ONE: 4, TWO: 8}, [TWO])
 
 
@@ -72,7 +73,7 @@ def test_skipped_records_are_counted_from_the_committed_offset_or_the_start() ->
 
 def test_a_reset_skips_or_repeats() -> None:
     now = {ONE: CommittedOffset(7), TWO: CommittedOffset(2)}
-    first, second, third = resets.offset_resets({("u", 0): 5, TWO: 9, ONE: 3}, now)
+    first, second, third = resets.offset_resets({TopicPartition("u", 0): 5, TWO: 9, ONE: 3}, now)
     assert (first, first.skipped, first.repeated) == (OffsetReset("t", 0, CommittedOffset(7), 3), 0, 4)
     assert (second, second.skipped, second.repeated) == (OffsetReset("t", 1, CommittedOffset(2), 9), 7, 0)
     assert (third, third.skipped, third.repeated) == (OffsetReset("u", 0, None, 5), 0, 0)

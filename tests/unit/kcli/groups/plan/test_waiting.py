@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import Group, GroupMember
 from kcli.client.model.streams import StreamsGroup, StreamsMember, StreamsTasks, Subtopology
 from kcli.groups.plan.waiting import LogEntry, first_unfinished, obstacle_in_log, obstacle_to_stability, state_of
@@ -14,7 +14,10 @@ OF_8, COMMIT_8 = LogEntry(1, 8), LogEntry(0, 8, commits=True)
 UNREAD, OPEN = "has unread records", "has an open transaction"
 
 
-def member(client_id, epoch=None, assignment=(("orders", 0),)):
+ORDERS_0 = TopicPartition("orders", 0)
+
+
+def member(client_id, epoch=None, assignment=(ORDERS_0,)):
     return GroupMember("id", None, client_id, "/127.0.0.1", assignment, epoch)
 
 

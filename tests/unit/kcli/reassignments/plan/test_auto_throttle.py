@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Partition, Topic
+from kcli.client.model import Partition, Topic, TopicPartition
 from kcli.reassignments.plan.auto_throttle import (
     AutoThrottle,
     ReplicaSizes,
@@ -70,5 +70,5 @@ def test_retention_and_silent_brokers_are_not_taken_for_lag():
 
 
 def test_the_busiest_link_may_be_that_of_the_leader():
-    copies = [Copy(("t", 0), 1, frozenset({2, 3}))]
+    copies = [Copy(TopicPartition("t", 0), 1, frozenset({2, 3}))]
     assert busiest_copy_rate(copies, sizes(0, 100, 10), sizes(5, 100, 60, 25)) == 15 * MB

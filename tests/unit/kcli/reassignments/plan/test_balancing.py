@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.errors import Failure
 from kcli.reassignments.model import Disk, Placement, ReplicaLayout, TopicRule
 from kcli.reassignments.plan.balancing import balance, copied_bytes, place
@@ -36,7 +36,7 @@ KINDS = {
 def cluster(racks, partitions, sizes=(), **more) -> ReplicaLayout:
     """Brokers from 0, one for each letter of `racks` (a dot: no rack), and the partitions of the topic t."""
     brokers = {number: Broker(number, "host", 9092, rack.strip(".") or None) for number, rack in enumerate(racks)}
-    keys = [("t", partition) for partition in range(len(partitions))]
+    keys = [TopicPartition("t", partition) for partition in range(len(partitions))]
     return ReplicaLayout(
         brokers, dict(zip(keys, partitions, strict=True)), dict(zip(keys, sizes, strict=False)), **more
     )
@@ -182,7 +182,9 @@ def odd_cluster(random: Random) -> ReplicaLayout:
     partitions = {}
     for topic in range(random.randint(0, 6)):
         factor = random.randint(1, min(4, len(ids)))
-        partitions |= {(f"t{topic}", n): tuple(random.sample(ids, factor)) for n in range(random.randint(1, 9))}
+        partitions |= {
+            TopicPartition(f"t{topic}", n): tuple(random.sample(ids, factor)) for n in range(random.randint(1, 9))
+        }
     return ReplicaLayout(
         {broker: Broker(broker, "host", 9092, random.choice(racks)) for broker in alive},
         partitions,
@@ -238,7 +240,7 @@ def test_small_disks_keep_enough_of_each_topic_to_lead_their_part():
 
 def test_new_brokers_get_large_replicas_before_small_ones_fill_them():
     before = uneven_cluster(3, empty_brokers=3)
-    huge = {("huge", partition): (partition, (partition + 1) % 6) for partition in range(6)}
+    huge = {TopicPartition("huge", partition): (partition, (partition + 1) % 6) for partition in range(6)}
     huge_size = sum(stored_bytes(before).values()) // 20
     sizes, rates = before.sizes | dict.fromkeys(huge, huge_size), before.rates | dict.fromkeys(huge, 0)
     before = before._replace(partitions=before.partitions | huge, sizes=sizes, rates=rates, disks={})

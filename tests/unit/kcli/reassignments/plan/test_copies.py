@@ -1,5 +1,6 @@
 """What copies demand of a throttle while producers write."""
 
+from kcli.client.model import TopicPartition
 from kcli.reassignments.plan.copies import (
     Copy,
     copy_seconds,
@@ -12,7 +13,7 @@ MB = 1_000_000
 
 
 def copy(index=0, *, leader=1, to=(4,), followers=0, size=100 * MB, write_rate=0):
-    return Copy(("t", index), leader, frozenset(to), followers, size, write_rate)
+    return Copy(TopicPartition("t", index), leader, frozenset(to), followers, size, write_rate)
 
 
 def test_only_the_rest_of_the_throttle_shortens_a_move():
@@ -71,7 +72,7 @@ def test_partitions_that_all_move_at_once_can_be_too_much_together():
 
 
 def test_a_throttle_of_zero_is_named_even_if_nothing_is_written():
-    copies = [Copy(("orders", 0), 1, frozenset({2}), size=1000)]
+    copies = [Copy(TopicPartition("orders", 0), 1, frozenset({2}), size=1000)]
     assert [*throttle_warnings(copies, 0)] == [
         "this can never end at a throttle of 0, which copies nothing. Leave out --throttle for no limit."
     ]

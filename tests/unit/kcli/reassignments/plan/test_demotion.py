@@ -2,12 +2,13 @@
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment, TargetReplicas
 from kcli.reassignments.model import Release, TopicRule
 from kcli.reassignments.plan.demotion import demote, lasting_demotions, remaining_leaderships
 from tests.support.replica_layouts import text
 
-T0, T1 = ("t", 0), ("t", 1)
+T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
 def notes(layout, demoted):

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, LogDirectory, StoredReplica, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.plan import disk_order
@@ -19,8 +20,8 @@ def disk(used, *stored, path="/data", capacity=100):
 def order(used, moves, max_disk=0.95):
     """Order moves of one replica, each a source, a destination and a size, among brokers with one disk of 100 bytes."""
     targets = [TargetReplicas("t", index, (move[1],)) for index, move in enumerate(moves)]
-    replicas = {("t", index): (move[0],) for index, move in enumerate(moves)}
-    sizes = {("t", index): move[2] for index, move in enumerate(moves)}
+    replicas = {TopicPartition("t", index): (move[0],) for index, move in enumerate(moves)}
+    sizes = {TopicPartition("t", index): move[2] for index, move in enumerate(moves)}
     return order_by_disks(targets, replicas, sizes, {broker: (disk(n),) for broker, n in enumerate(used)}, max_disk)
 
 
@@ -79,13 +80,17 @@ def test_a_directory_is_named_if_the_broker_could_choose_one_that_is_too_full(si
 
 def test_the_room_of_two_directories_does_not_add_up():
     log_dirs = {1: (disk(60, path="/a"), disk(50, path="/b"))}
-    result = order_by_disks([TargetReplicas("t", 0, (1,))], {("t", 0): (0,)}, {("t", 0): 50}, log_dirs)
+    result = order_by_disks(
+        [TargetReplicas("t", 0, (1,))], {TopicPartition("t", 0): (0,)}, {TopicPartition("t", 0): 50}, log_dirs
+    )
     assert result.blocked == {("t", 0): FullDisk((1, "/b"), 100, 100)}
 
 
 def test_a_move_between_the_directories_of_a_broker_needs_and_frees_room():
     log_dirs = {1: (disk(60, (0, 30), path="/a"), disk(50, path="/b"))}
-    [use] = disk_order.disk_uses([TargetReplicas("t", 0, (1,), ("/b",))], {("t", 0): (1,)}, {("t", 0): 30}, log_dirs)
+    [use] = disk_order.disk_uses(
+        [TargetReplicas("t", 0, (1,), ("/b",))], {TopicPartition("t", 0): (1,)}, {TopicPartition("t", 0): 30}, log_dirs
+    )
     assert (use.arrivals, use.departures) == ({(1, "/b"): 30}, {(1, "/a"): 30})
 
 

@@ -9,7 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kcli.client.model.moves import LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import LogDirectory, ReassignmentPlan, ReplicaKey, StoredReplica, TargetReplicas
 from kcli.reassignments.plan import checks, documents
 from kcli.reassignments.plan.partition_status import log_dir_statuses
 
@@ -84,11 +85,11 @@ def test_the_quick_check_refuses_invalid_partitions(partition: object) -> None:
 def test_replicas_have_changed_if_they_are_neither_the_former_nor_the_planned_ones(
     now: tuple[int, ...], changes: int
 ) -> None:
-    plan = ReassignmentPlan((TargetReplicas("a", 0, (3, 4)),), "c", {("a", 0): (1, 2)})
-    assert len(checks.changed_partitions(plan, {("a", 0): now})) == changes
+    plan = ReassignmentPlan((TargetReplicas("a", 0, (3, 4)),), "c", {TopicPartition("a", 0): (1, 2)})
+    assert len(checks.changed_partitions(plan, {TopicPartition("a", 0): now})) == changes
 
 
 def test_replicas_in_an_offline_log_directory_do_not_count() -> None:
     offline = LogDirectory("/b", 56, (StoredReplica("a", 0, 5, 0, False),))
-    (status,) = log_dir_statuses({("a", 0, 1): "/b"}, {1: (offline,)})
+    (status,) = log_dir_statuses({ReplicaKey("a", 0, 1): "/b"}, {1: (offline,)})
     assert status.state == "no directory"

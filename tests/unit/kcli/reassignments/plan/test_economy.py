@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.reassignments.model import ReplicaLayout, TopicRule
 from kcli.reassignments.plan.balancing import balance, copied_bytes
 from tests.support.thorough import seeds
@@ -22,7 +22,7 @@ GB = 10**9
 
 
 def equal_partitions(brokers, partitions, size=10 * GB, rate=10**6):
-    replicas = {("t", index): row for index, row in enumerate(partitions)}
+    replicas = {TopicPartition("t", index): row for index, row in enumerate(partitions)}
     return ReplicaLayout(
         {broker: Broker(broker, "host", 9092) for broker in range(brokers)},
         replicas,
@@ -110,7 +110,7 @@ def test_a_small_repair_is_no_reason_to_copy_for_noise():
     layout = equal_partitions(3, [(0, 1), (1, 0)] * 4)
     settled = layout.after(balance(layout))
     for seed in range(3):
-        noisy = with_noise(settled, Random(seed)).after({("new", 0): (0,)})
-        noisy = noisy._replace(sizes=noisy.sizes | {("new", 0): 1000})
+        noisy = with_noise(settled, Random(seed)).after({TopicPartition("new", 0): (0,)})
+        noisy = noisy._replace(sizes=noisy.sizes | {TopicPartition("new", 0): 1000})
         noisy = noisy.with_policy(rules={"new": TopicRule(frozenset({1}))})
         assert copied_bytes(noisy, balance(noisy)) == 1000

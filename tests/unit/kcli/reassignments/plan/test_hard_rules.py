@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.commands.reassign_partitions.plan import equal_counts
 from kcli.errors import Failure
@@ -20,13 +20,13 @@ from tests.support.replica_layouts import text
 from tests.support.thorough import seeds
 
 GB = 10**9
-T0 = ("t", 0)
+T0 = TopicPartition("t", 0)
 
 
 def cluster(racks, partitions, sizes=()):
     """Brokers from 0, one for each letter of `racks` (a dot: no rack), and the partitions of the topic t."""
     brokers = {number: Broker(number, "host", 9092, rack.strip(".") or None) for number, rack in enumerate(racks)}
-    keys = [("t", index) for index in range(len(partitions))]
+    keys = [TopicPartition("t", index) for index in range(len(partitions))]
     return ReplicaLayout(brokers, dict(zip(keys, partitions, strict=True)), dict(zip(keys, sizes, strict=False)))
 
 
@@ -158,7 +158,7 @@ def test_a_balance_repairs_placement_rules_and_keeps_their_leaders():
 
 def test_brokers_that_are_reserved_for_a_small_topic_are_no_skew():
     layout = cluster("....", in_turn(4, 1, 2), [10 * GB] * 4)
-    small = {("small", 0): (2,), ("small", 1): (3,)}
+    small = {TopicPartition("small", 0): (2,), TopicPartition("small", 1): (3,)}
     layout = layout._replace(partitions=layout.partitions | small, sizes=layout.sizes | dict.fromkeys(small, GB))
     rules = [PlacementRule("small", brokers=(2, 3)), PlacementRule(".*", brokers=(0, 1))]
     assert measure_skew(layout).overloads

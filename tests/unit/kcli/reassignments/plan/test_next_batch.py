@@ -1,5 +1,6 @@
 """How many partitions move at once."""
 
+from kcli.client.model import TopicPartition
 from kcli.reassignments.plan.copies import Copy
 from kcli.reassignments.plan.next_batch import Pace, next_batch
 
@@ -7,7 +8,7 @@ GB = 10**9
 
 
 def copy(partition, leader, destination, size, write_rate=0):
-    return Copy(("t", partition), leader, frozenset({destination}), size=size, write_rate=write_rate)
+    return Copy(TopicPartition("t", partition), leader, frozenset({destination}), size=size, write_rate=write_rate)
 
 
 def batch(candidates, pace, moving=(), throttle=None):

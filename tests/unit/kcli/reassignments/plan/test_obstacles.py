@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Broker
+from kcli.client.model import Broker, TopicPartition
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.plan.balancing import balance
 from kcli.reassignments.plan.comparison import compare
@@ -13,14 +13,18 @@ GB = 10**9
 
 def test_a_drain_names_the_partitions_that_its_successor_cannot_take():
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(4)}
-    layout = ReplicaLayout(brokers, {("t", 0): (2, 3), ("t", 1): (2, 1), ("t", 2): (3, 1)}, {})
+    layout = ReplicaLayout(
+        brokers, {TopicPartition("t", 0): (2, 3), TopicPartition("t", 1): (2, 1), TopicPartition("t", 2): (3, 1)}, {}
+    )
     assert [*held_by_successor(layout, [2], 3)] == ["Broker 3 already has t-0, so other brokers get these replicas."]
     assert [*held_by_successor(layout, [2], 0)] == []
 
 
 def test_a_hot_partition_is_named_if_its_leader_has_no_room_for_its_part_of_other_topics():
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
-    rates = {("hot", 0): 900_000} | {("orders", partition): 300_000 for partition in range(6)}
+    rates = {TopicPartition("hot", 0): 900_000} | {
+        TopicPartition("orders", partition): 300_000 for partition in range(6)
+    }
     layout = ReplicaLayout(brokers, dict.fromkeys(rates, (0, 1, 2)), dict.fromkeys(rates, 0), rates=rates)
     assert [*missed_goals(compare(layout, balance(layout)).after, None)] == [
         "The leaders of orders are left unevenly spread. hot-0 is in the way: it alone has 900.0 kB/s, and a broker's"
@@ -31,7 +35,7 @@ def test_a_hot_partition_is_named_if_its_leader_has_no_room_for_its_part_of_othe
 def advice_for(topic, sizes):
     """What the plan says about partitions of these sizes, which are dealt to three brokers."""
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
-    partitions = {(topic, index): (index % 3,) for index in range(len(sizes))}
+    partitions = {TopicPartition(topic, index): (index % 3,) for index in range(len(sizes))}
     layout = ReplicaLayout(brokers, partitions, dict(zip(partitions, sizes, strict=True)))
     return " ".join(missed_goals(compare(layout, balance(layout)).after, None))
 

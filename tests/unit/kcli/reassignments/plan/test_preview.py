@@ -1,5 +1,6 @@
 """The effects of a plan, before it is carried out."""
 
+from kcli.client.model import TopicPartition
 from kcli.reassignments.model import BrokerChange, BrokerLoad, Disk, MovePreview
 from kcli.reassignments.plan.preview import preview
 from tests.support.replica_layouts import text
@@ -12,7 +13,7 @@ def with_disk(broker, free):
 
 
 def test_loads_bytes_and_time() -> None:
-    assert preview(with_disk(3, free=600), {("t", 0): (3, 2)}, throttle=30) == MovePreview(
+    assert preview(with_disk(3, free=600), {TopicPartition("t", 0): (3, 2)}, throttle=30) == MovePreview(
         (
             BrokerChange(1, "a", BrokerLoad(1, 1, 100), BrokerLoad(0, 0, 0), 0, None),
             BrokerChange(2, "b", BrokerLoad(2, 1, 150), BrokerLoad(2, 1, 150), 0, None),
@@ -27,12 +28,16 @@ def test_loads_bytes_and_time() -> None:
 
 
 def test_the_time_includes_what_is_written_meanwhile() -> None:
-    effects = preview(LAYOUT._replace(rates={("t", 0): 10}), {("t", 0): (3, 2)}, throttle=30)
+    effects = preview(
+        LAYOUT._replace(rates={TopicPartition("t", 0): 10}), {TopicPartition("t", 0): (3, 2)}, throttle=30
+    )
     assert (effects.seconds, effects.warnings) == (5, ())
 
 
 def test_a_throttle_below_the_write_rate_has_no_time_but_a_warning() -> None:
-    effects = preview(LAYOUT._replace(rates={("t", 0): 2_000_000}), {("t", 0): (3, 2)}, throttle=1_000_000)
+    effects = preview(
+        LAYOUT._replace(rates={TopicPartition("t", 0): 2_000_000}), {TopicPartition("t", 0): (3, 2)}, throttle=1_000_000
+    )
     assert (effects.seconds, effects.warnings) == (
         None,
         ("this can never end at a throttle of 1.0 MB/s: t-0 grows by 2.0 MB/s. Use a throttle of 8MB or more.",),
@@ -45,20 +50,20 @@ def test_an_empty_plan() -> None:
 
 
 def test_the_free_space_includes_what_leaves() -> None:
-    effects = preview(with_disk(1, free=600), {("t", 0): (3, 2), ("t", 1): (2, 1)})
+    effects = preview(with_disk(1, free=600), {TopicPartition("t", 0): (3, 2), TopicPartition("t", 1): (2, 1)})
     assert (effects.brokers[0].incoming, effects.brokers[0].free) == (50, 650)
 
 
 def test_a_new_factor_is_compared_with_the_minimum_of_replicas_in_sync() -> None:
-    assert preview(LAYOUT, {("t", 0): (1,)}, min_isr={"t": 2}).warnings == (
+    assert preview(LAYOUT, {TopicPartition("t", 0): (1,)}, min_isr={"t": 2}).warnings == (
         "t would have 1 replica, and min.insync.replicas is 2: writes with acks=all are then acknowledged by only 1, "
         "or fail before Kafka 3.7",
     )
-    assert preview(LAYOUT, {("t", 1): (2, 1)}, min_isr={"t": 2}).warnings == ()
+    assert preview(LAYOUT, {TopicPartition("t", 1): (2, 1)}, min_isr={"t": 2}).warnings == ()
 
 
 def test_many_topics_share_a_warning() -> None:
-    layout = LAYOUT._replace(partitions={(topic, 0): (1, 2, 3) for topic in "abcdefg"})
+    layout = LAYOUT._replace(partitions={TopicPartition(topic, 0): (1, 2, 3) for topic in "abcdefg"})
     moves = dict.fromkeys(layout.partitions, (1, 2))
     assert preview(layout, moves, min_isr=dict.fromkeys("abcdefg", 2)).warnings == (
         "a, b, c, d, e and 2 more would have 2 replicas, as many as min.insync.replicas: "
@@ -67,7 +72,7 @@ def test_many_topics_share_a_warning() -> None:
 
 
 def test_a_warning_names_a_disk_that_would_be_nearly_full() -> None:
-    moves = {("t", 0): (3, 2)}
+    moves = {TopicPartition("t", 0): (3, 2)}
     assert preview(with_disk(3, free=80), moves).warnings == (
         "broker 3 has not enough disk space: 20 bytes are missing",
     )
@@ -76,10 +81,12 @@ def test_a_warning_names_a_disk_that_would_be_nearly_full() -> None:
 
 def test_a_warning_names_partitions_that_would_have_three_of_four_replicas_in_one_rack() -> None:
     layout = text("0:1234", "1a 2a 3b 4b 5a")
-    assert preview(layout, {("t", 0): (1, 2, 3, 5)}).warnings == ("less evenly spread over the racks than now: t-0",)
+    assert preview(layout, {TopicPartition("t", 0): (1, 2, 3, 5)}).warnings == (
+        "less evenly spread over the racks than now: t-0",
+    )
 
 
 def test_a_warning_names_partitions_that_would_be_in_fewer_racks() -> None:
     layout = text(" ".join(f"{index}:12" for index in range(7)), "1a 2b 3b")
-    moves = {("t", index): (3, 2) for index in range(7)}
+    moves = {TopicPartition("t", index): (3, 2) for index in range(7)}
     assert preview(layout, moves).warnings == ("in fewer racks than now: t-0, t-1, t-2, t-3, t-4 and 2 more",)

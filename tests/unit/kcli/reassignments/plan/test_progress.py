@@ -1,12 +1,13 @@
 """The progress of a plan while producers write."""
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.reassignments.plan.auto_throttle import ReplicaSizes
 from kcli.reassignments.plan.copies import Copy
 from kcli.reassignments.plan.progress import ProgressMeter
 
 MB = 1_000_000
-A, B = ("t", 0), ("t", 1)
+A, B = TopicPartition("t", 0), TopicPartition("t", 1)
 COPY = Copy(A, 1, frozenset({2}))
 
 
@@ -75,7 +76,7 @@ def test_a_new_replica_on_a_broker_that_stops_answering_keeps_what_it_has_copied
 
 
 def test_a_copy_to_another_log_directory_is_complete_when_it_has_replaced_its_replica():
-    key, replica = ("orders", 0), ("orders", 0, 2)
+    key, replica = TopicPartition("orders", 0), ("orders", 0, 2)
     meter, copy = ProgressMeter({key: 1000}), Copy(key, 1, frozenset(), relocating=frozenset({2}))
     copied = []
     for second, futures in enumerate([{}, {replica: 400}, {}]):

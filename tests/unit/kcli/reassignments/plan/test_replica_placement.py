@@ -25,7 +25,7 @@ def layouts(draw: st.DrawFn, brokers: int = 6, partitions: int = 8, racks: bool 
     rows: dict[TopicPartition, Replicas] = {}
     sizes = {}
     for index in range(draw(st.integers(1, partitions))):
-        key = (draw(st.sampled_from(["orders", "audit"])), index)
+        key = TopicPartition(draw(st.sampled_from(["orders", "audit"])), index)
         rows[key] = tuple(draw(st.lists(st.sampled_from(ids), min_size=1, max_size=min(4, len(ids)), unique=True)))
         sizes[key] = draw(st.integers(0, 100))
     return ReplicaLayout({number: Broker(number, f"h{number}", 9092, draw(rack)) for number in ids}, rows, sizes)
@@ -191,7 +191,7 @@ def test_a_cordoned_broker_gets_no_replica(layout: ReplicaLayout, factor: int, c
 
 
 def test_replicas_that_are_out_of_sync_are_removed_first() -> None:
-    layout = text("0:123")._replace(isr={("t", 0): (1, 3)})
+    layout = text("0:123")._replace(isr={TopicPartition("t", 0): (1, 3)})
     assert moves_text(set_replication_factor(layout, "t", 2)) == "0:13"
 
 
@@ -243,7 +243,7 @@ def test_impossible_plans_are_refused(plan: Callable[[ReplicaLayout], object], w
 
 def test_an_impossible_drain_is_refused_with_advice() -> None:
     layout = text("0:123 1:312 2:12", "1 2 3")
-    layout = layout._replace(partitions={**layout.partitions, ("a.b", 5): (1, 2, 3)})
+    layout = layout._replace(partitions={**layout.partitions, TopicPartition("a.b", 5): (1, 2, 3)})
     with pytest.raises(Failure) as refused:
         drain(layout, [2])
     assert refused.value.lines == (
@@ -256,7 +256,7 @@ def test_an_impossible_drain_is_refused_with_advice() -> None:
 
 
 def test_an_impossible_drain_names_only_some_of_many_topics() -> None:
-    layout = text("", "1 2")._replace(partitions={(f"t{at:02}", 0): (1, 2) for at in range(12)})
+    layout = text("", "1 2")._replace(partitions={TopicPartition(f"t{at:02}", 0): (1, 2) for at in range(12)})
     with pytest.raises(Failure) as refused:
         drain(layout, [2])
     assert refused.value.advice == "Add a broker, or reduce the replication factor first (and so for 2 more topics):"
@@ -264,7 +264,7 @@ def test_an_impossible_drain_names_only_some_of_many_topics() -> None:
 
 
 def test_a_topic_name_matches_only_this_topic() -> None:
-    layout = text("", "1 2")._replace(partitions={("a.b", 0): (1, 2), ("a-b", 0): (1, 2)})
+    layout = text("", "1 2")._replace(partitions={TopicPartition("a.b", 0): (1, 2), TopicPartition("a-b", 0): (1, 2)})
     assert set_replication_factor(layout, "a.b", 1).keys() == {("a.b", 0)}
     assert apply_rules(layout, [PlacementRule("a.b", factor=1)]).keys() == {("a.b", 0)}
     assert (

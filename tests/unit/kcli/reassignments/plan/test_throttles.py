@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import ConfigResource, Reassignment, Setting
+from kcli.client.model import ConfigResource, Reassignment, Setting, TopicPartition
 from kcli.client.model.moves import LeftoverThrottles, TargetReplicas
 from kcli.errors import Refused
 from kcli.reassignments.plan import throttles
@@ -35,7 +35,11 @@ MOVES = [
     Reassignment("foo", 2, (1, 2, 3, 4), (3, 4), (1, 2)),
 ]
 TARGETS = [TargetReplicas("foo", 0, (1, 2, 5)), TargetReplicas("foo", 10, (3, 9)), TargetReplicas("bar", 0, (2, 1))]
-REPLICAS = {("foo", 0): (1, 2, 3, 4, 5), ("foo", 10): (1, 3), ("bar", 0): (2, 3, 4)}
+REPLICAS = {
+    TopicPartition("foo", 0): (1, 2, 3, 4, 5),
+    TopicPartition("foo", 10): (1, 3),
+    TopicPartition("bar", 0): (2, 3, 4),
+}
 
 
 def test_throttles_apply_to_current_and_planned_moves() -> None:
@@ -60,7 +64,7 @@ def test_throttled_replicas_of_topics_are_sorted_as_text() -> None:
 
 def test_a_list_that_would_be_too_long_for_a_config_covers_all_replicas() -> None:
     route = ReplicationRoute(frozenset({1001, 1002, 1003}), frozenset({1004}))
-    lists = throttles.extended_lists({("t", index): route for index in range(1400)}, {})
+    lists = throttles.extended_lists({TopicPartition("t", index): route for index in range(1400)}, {})
     assert {key.config: value[:6] for key, value in lists.items()} == {LEADERS: "*", FOLLOWERS: "0:1004"}
 
 

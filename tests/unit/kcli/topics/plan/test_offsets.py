@@ -2,11 +2,14 @@
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import RecordDeletion
 from kcli.errors import Failure
 from kcli.topics.plan import offsets
 
-PARTITIONS = [(topic, index) for topic in ("orders", "orders-eu", "__consumer_offsets") for index in range(4)]
+PARTITIONS = [
+    TopicPartition(topic, index) for topic in ("orders", "orders-eu", "__consumer_offsets") for index in range(4)
+]
 
 
 def chosen(rules: str, *, exclude_internal: bool = False) -> list[str]:
@@ -74,13 +77,13 @@ def test_partitions_are_numbers(text: str) -> None:
 
 
 def test_partitions_are_sorted_as_text() -> None:
-    rows = [("t", 2), ("t", 10), ("t-1", 0), ("a", 3)]
+    rows = [TopicPartition("t", 2), TopicPartition("t", 10), TopicPartition("t-1", 0), TopicPartition("a", 3)]
     assert offsets.sort_as_text(rows) == [("a", 3), ("t-1", 0), ("t", 10), ("t", 2)]
 
 
 def test_no_records_are_deleted_before_the_start() -> None:
     """A broker never moves the start back; -1 means the end."""
-    offsets_by_partition = {("t", 0): 3, ("t", 1): 9, ("t", 2): -1}
+    offsets_by_partition = {TopicPartition("t", 0): 3, TopicPartition("t", 1): 9, TopicPartition("t", 2): -1}
     starts, ends = dict.fromkeys(offsets_by_partition, 5), dict.fromkeys(offsets_by_partition, 12)
     assert offsets.record_deletions(offsets_by_partition, starts, ends) == (
         RecordDeletion(("t", 0), 5, 5, 12),

@@ -2,13 +2,13 @@
 
 import pytest
 
-from kcli.client.model import Partition, Topic
+from kcli.client.model import Partition, Topic, TopicPartition
 from kcli.client.model.transactions import ActiveProducer, HangingTransaction, Transaction, TransactionListing
 from kcli.errors import Failure
 from kcli.topics.plan import transactions
 
 MINUTE = 60_000
-ONE, TWO = ("t", 0), ("t", 1)
+ONE, TWO = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
 def producer(number: int, last_ms: int = 0, start: int | None = 5) -> ActiveProducer:

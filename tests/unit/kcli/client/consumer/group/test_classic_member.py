@@ -22,11 +22,12 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
 from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_assignment, encode_subscription
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 SETTINGS = GroupSettings("g", reset="earliest")
-T0, T1 = ("t", 0), ("t", 1)
+T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 ME = MemberEpoch("me", 1)
 NODE = 7
 
@@ -61,7 +62,10 @@ def test_the_leader_assigns_when_it_knows_the_partitions() -> None:
     )
     assert member.on_joined(0, JoinResult(0, ME, True, members)) == [FetchMetadata(frozenset({"t", "u"}))]
     assert member.on_time(100) == []
-    expected = {"me": encode_assignment([("t", 0)]), "you": encode_assignment([("t", 1), ("u", 0)])}
+    expected = {
+        "me": encode_assignment([TopicPartition("t", 0)]),
+        "you": encode_assignment([TopicPartition("t", 1), TopicPartition("u", 0)]),
+    }
     assert member.on_partition_counts(100, {"t": 2, "u": 1}) == [SyncGroup(ME, expected)]
 
 

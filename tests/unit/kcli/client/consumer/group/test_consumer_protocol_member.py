@@ -14,10 +14,11 @@ from kcli.client.consumer.group.effects import (
 )
 from kcli.client.consumer.group.group_requests import MemberEpoch
 from kcli.client.consumer.group.group_settings import CONSUMER, GroupSettings
+from kcli.client.model import TopicPartition
 from kcli_protocol.special_timestamps import EARLIEST
 
 SETTINGS = GroupSettings("g", reset="earliest", protocol=CONSUMER)
-T0, T1, T2 = (("t", number) for number in range(3))
+T0, T1, T2 = (TopicPartition("t", number) for number in range(3))
 NODE, BEAT_MS = 7, 3000
 NOBODY = frozenset[tuple[str, int]]()
 

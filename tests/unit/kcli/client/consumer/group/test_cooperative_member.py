@@ -17,9 +17,10 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
 from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.consumer.group.member_metadata import COOPERATIVE, encode_assignment
+from kcli.client.model import TopicPartition
 
 SETTINGS = GroupSettings("g", reset="earliest", assignors=(COOPERATIVE,))
-T0, T1, T2 = (("t", number) for number in range(3))
+T0, T1, T2 = (TopicPartition("t", number) for number in range(3))
 
 
 def at(generation: int) -> MemberEpoch:

@@ -5,6 +5,7 @@ import pytest
 from kcli.client.consumer.group import group_requests
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
 from kcli.client.consumer.group.group_settings import GroupSettings
+from kcli.client.model import TopicPartition
 from kcli_protocol.messages.join_group import (
     JoinGroupRequest,
     JoinGroupRequestProtocol,
@@ -30,7 +31,7 @@ from kcli_protocol.messages.offset_fetch import (
 
 SETTINGS = GroupSettings("g", instance="i", stable=True)
 ME = MemberEpoch("me", 5)
-OFFSETS = {("b", 1): 7, ("a", 0): 9, ("b", 0): 3}
+OFFSETS = {TopicPartition("b", 1): 7, TopicPartition("a", 0): 9, TopicPartition("b", 0): 3}
 
 
 def test_a_member_joins_and_leaves() -> None:

@@ -3,10 +3,11 @@
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, FetchedChunk
 from kcli.client.consumer.group.read_positions import ReadPositions
+from kcli.client.model import TopicPartition
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 
-T0, T1 = ("t", 0), ("t", 1)
+T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
 def chunk_of(partition: int, first: int, count: int) -> FetchedChunk:

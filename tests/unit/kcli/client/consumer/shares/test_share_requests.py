@@ -13,7 +13,10 @@ from kcli_protocol.messages import share_group_heartbeat as beating
 
 SETTINGS = ShareSettings("g", records=7, max_wait_ms=3, min_bytes=2, max_bytes=99, strict=True, rack="r")
 A, B = UUID(int=1), UUID(int=2)
-MARKS = {(B, 1): (Acknowledgement(4, 6, ACCEPT), Acknowledgement(7, 7, GAP)), (A, 0): (Acknowledgement(0, 0, RENEW),)}
+MARKS = {
+    (B, 1): (Acknowledgement(4, 6, ACCEPT), Acknowledgement(7, 7, GAP)),
+    (A, 0): (Acknowledgement(0, 0, RENEW),),
+}
 
 
 def marked(module: Any, partition: Any) -> list[Any]:

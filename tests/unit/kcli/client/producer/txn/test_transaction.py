@@ -2,6 +2,7 @@
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.producer.txn.transaction import (
     AddPartitions,
@@ -15,7 +16,7 @@ from kcli.client.producer.txn.transaction import (
 from kcli.errors import Failure, Refused
 
 SETTINGS = ProducerSettings(transactional_id="x")
-T0, T1 = ("t", 0), ("t", 1)
+T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 ME, NEXT = ProducerEpoch(7, 3), ProducerEpoch(7, 4)
 NODE, OTHER = 1, 2
 

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.client.producer.txn.transaction import (
     AddPartitions,
     EndTransaction,
@@ -33,7 +34,10 @@ TOPICS = [AddPartitionsToTxnTopic("a", (0,)), AddPartitionsToTxnTopic("b", (0, 1
     [
         (FindCoordinator("x"), FindCoordinatorRequest("x", 1)),
         (InitProducerId(ME), InitProducerIdRequest("x", 60_000, 7, 3)),
-        (AddPartitions(ME, (("b", 1), ("a", 0), ("b", 0))), AddPartitionsToTxnRequest((), "x", 7, 3, TOPICS)),
+        (
+            AddPartitions(ME, (TopicPartition("b", 1), TopicPartition("a", 0), TopicPartition("b", 0))),
+            AddPartitionsToTxnRequest((), "x", 7, 3, TOPICS),
+        ),
         (EndTransaction(ME, committed=True), EndTxnRequest("x", 7, 3, committed=True)),
     ],
 )

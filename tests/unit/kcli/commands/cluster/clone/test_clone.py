@@ -13,7 +13,7 @@ import pytest
 from kcli import cli
 from kcli.client.connection import Connection
 from kcli.client.connection.properties import parse_addresses
-from kcli.client.model import ConfigResource, NewTopic
+from kcli.client.model import ConfigResource, NewTopic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.cluster import guard, membership, node_settings
 from kcli.cluster import nodes as local
@@ -52,7 +52,7 @@ class Result(NamedTuple):
     @property
     def logs(self) -> dict[tuple[str, int], tuple[int, int]]:
         rows = self.data["clone"]["partitions"]
-        return {(row["topic"], row["partition"]): (row["startOffset"], row["endOffset"]) for row in rows}
+        return {TopicPartition(row["topic"], row["partition"]): (row["startOffset"], row["endOffset"]) for row in rows}
 
 
 Kcli = Callable[..., Result]
@@ -144,7 +144,7 @@ def test_read_uncommitted_keeps_aborted_records_and_markers(kcli: Kcli, source: 
 
 def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Broker, topic: str) -> None:
     with admin_of(source.bootstrap) as admin:
-        admin.alter_group_offsets("billing", {(topic, 0): CommittedOffset(2)})
+        admin.alter_group_offsets("billing", {TopicPartition(topic, 0): CommittedOffset(2)})
     up = kcli("up", "--from", source.bootstrap, "--group", "billing", "--last", 4, "--port", 0, "--output", "json")
     assert up.logs == {(topic, 0): (6, 10)}
     assert f"Group billing stands before the first copied record: {topic}-0 at 2 (the first is 6)." in up.err
@@ -152,7 +152,7 @@ def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Bro
     write(bootstrap, topic, 3)
     write(source.bootstrap, topic, 5)
     with admin_of(bootstrap) as admin:
-        *copied, own = clones.stored_records(admin, (topic, 0))
+        *copied, own = clones.stored_records(admin, TopicPartition(topic, 0))
         settings = admin.describe_configs([ConfigResource("topic", topic)], ["retention.ms"])
     assert own.head.producer_id > 10**15 > copied[0].head.producer_id
     assert [setting.value for (setting,) in settings.values()] == ["-1"]
@@ -172,7 +172,7 @@ def test_a_pull_gets_new_partitions_and_reports_deleted_records(
     stopped_clone(cluster, source, topic)
     write(source.bootstrap, topic, 10)
     with admin_of(source.bootstrap) as admin:
-        admin.delete_records({(topic, 0): 13})
+        admin.delete_records({TopicPartition(topic, 0): 13})
         admin.create_partitions({topic: 2})
     write(source.bootstrap, topic, 4, partition=1)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import ZERO_ID, Partition, Setting, Topic
+from kcli.client.model import ZERO_ID, Partition, Setting, Topic, TopicPartition
 from kcli.commands.cluster.clone import plan
 from kcli.commands.cluster.clone.plan import ClonedPartition, ClonedTopic, Conflict
 from kcli.records.ranges.offset_range import OffsetRange
@@ -66,7 +66,7 @@ def test_a_clone_keeps_what_a_topic_accepts_and_neither_deletes_nor_compacts() -
 
 def test_a_size_limit_keeps_the_newest_offsets_of_new_partitions_and_the_next_of_others() -> None:
     ranges = [OffsetRange("new", 0, 0, 1000), OffsetRange("old", 0, 500, 700), OffsetRange("old", 1, 9, 9)]
-    assert plan.fit_ranges(ranges, 0.1, [("new", 0)]) == [
+    assert plan.fit_ranges(ranges, 0.1, [TopicPartition("new", 0)]) == [
         OffsetRange("new", 0, 905, 1000),
         OffsetRange("old", 0, 500, 519),
         OffsetRange("old", 1, 9, 9),
