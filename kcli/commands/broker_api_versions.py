@@ -41,7 +41,7 @@ class _Tool(options.Tool):
             if not ctx.meta[NO_ARGUMENTS]:
                 raise
             raise Usage(
-                PURPOSE, f"{unreachable.message}: name a broker with --bootstrap-server HOST:PORT."
+                PURPOSE, f"{unreachable.message}: specify a broker with --bootstrap-server HOST:PORT."
             ) from unreachable
 
 
@@ -49,5 +49,5 @@ class _Tool(options.Tool):
 @options.connection
 @options.output
 def command(admin: Admin) -> Report:
-    """Show which requests each broker supports, and which versions of them Apache Kafka's clients use."""
+    """Show the API versions that each broker supports, and those that Apache Kafka's clients would use."""
     return report_api_versions(admin, admin.describe_cluster().brokers)

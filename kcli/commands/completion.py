@@ -78,7 +78,7 @@ def _shell_names(ctx: click.Context, param: click.Parameter, incomplete: str) ->
 @click.command(cls=options.Tool, examples=EXAMPLES)
 @click.argument("shell", metavar="bash|zsh|fish", shell_complete=_shell_names)
 def command(shell: str) -> None:
-    """Print a completion script for a shell; evaluate it where the shell starts."""
+    """Print a shell completion script. Load it from your shell's startup file."""
     if shell not in SHELLS:
         raise Usage(f"kcli has no completion for '{shell}'", f"Choose from {', '.join(SHELLS)}.")
     program = click.get_current_context().find_root().command

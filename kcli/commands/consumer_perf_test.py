@@ -39,8 +39,8 @@ EXAMPLES = """
     kcli consumer-perf-test --topic first --num-records 5000000 --output json > run.json
 """
 METRICS = """\
-Print what the consumer counted over the whole run, under Kafka's names. Left out: idle polls, listeners of
-rebalances, failures that end a run.\
+Print the consumer's metrics for the whole run, under Kafka's names. Not included: idle polls, rebalance
+listeners, fatal errors.\
 """
 PURPOSE = "This tool is used to verify the consumer performance."
 
@@ -68,28 +68,31 @@ def check_options(given: Given) -> None:
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @perf_consumers.topic
 @click.option(
-    "--include", metavar="REGEX", shell_complete=options.topic_names, help="Read all topics with names that match."
+    "--include",
+    metavar="REGEX",
+    shell_complete=options.topic_names,
+    help="Consume from all topics that match this pattern.",
 )
 @perf_consumers.records
 @click.option(
     "--group",
     metavar="ID",
     shell_complete=options.group_names,
-    help="Read as a member of this group, and commit. Default: no group.",
+    help="Join this group and commit offsets. Default: no group.",
 )
-@click.option("--fetch-size", type=INT, metavar="BYTES", help="The maximum of a fetch per partition. Default: 1048576.")
+@click.option("--fetch-size", type=INT, metavar="BYTES", help="The maximum fetch size per partition. Default: 1048576.")
 @click.option("--from-latest", is_flag=True, help="Start at the end of the log, not at its start.")
 @click.option(
     "--count-only",
     is_flag=True,
-    help="Count the records in the fetched batches and create none: this measures the broker rather than a consumer.",
+    help="Count the fetched records without decoding them, to measure the broker rather than the client.",
 )
 @perf_consumers.client
 @perf_consumers.reporting_options(METRICS, "Print a row for each interval instead of one at the end.")
 @options.output
 @options.gathered(limits=Limits, shared=ConsumerOptions, request=ConsumerPerfRequest)
 def command(request: ConsumerPerfRequest) -> Report:
-    """Read records as fast as possible, and report the rates."""
+    """Consume records as fast as possible, and report the throughput."""
     records = perf_consumers.record_count(request.shared)
     _check_values(request, records)
     connection = _connection(request)
@@ -102,7 +105,7 @@ def command(request: ConsumerPerfRequest) -> Report:
     options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))
     unused = sorted(GROUP_MEMBER_SETTINGS & connection.settings.keys()) if task.group is None else []
     if unused:
-        print_message(f"Ignored, since without --group there is no group: {', '.join(unused)}")
+        print_message(f"Ignored without --group: {', '.join(unused)}")
     text = options.output_format() == "text"
     if text and not request.shared.hide_header:
         print_result(render.DETAILED_HEADER if request.shared.show_detailed_stats else render.HEADER)
@@ -135,7 +138,7 @@ def _check_values(request: ConsumerPerfRequest, records: int) -> None:
         raise Usage("--num-records should be greater than zero.")
     perf_consumers.check_numbers(request.shared)
     if request.topic == "":
-        raise Usage("--topic names no topic.")
+        raise Usage("--topic must not be empty.")
     if request.group is not None and not request.group.strip():
         raise Usage("The configured group.id should not be an empty string or whitespace.")
     if request.topic and "," in request.topic:
@@ -168,7 +171,7 @@ def _connection(request: ConsumerPerfRequest) -> Connection:
     connection = perf_consumers.connect_to(request.shared)
     for name, option in OVERRIDDEN.items():
         if name in connection.settings:
-            print_message(f"The setting '{name}' is ignored: {option} decides")
+            print_message(f"The config '{name}' is ignored: {option} overrides it")
     settings = {"client.id": CLIENT_ID} | dict(connection.settings)
     settings["auto.offset.reset"] = "latest" if request.from_latest else "earliest"
     settings["max.partition.fetch.bytes"] = str(

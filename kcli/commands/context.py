@@ -38,7 +38,7 @@ LOOKUP_TIMEOUT_MS = 3_000
 
 @click.group(cls=options.ToolGroup, examples=EXAMPLES)
 def command() -> None:
-    """Name clusters, and choose the current one."""
+    """Save cluster connections as named contexts, and switch between them."""
 
 
 @command.command("list", examples="kcli context list")
@@ -61,14 +61,16 @@ def _check_set_options(given: options.Given) -> None:
 
 @command.command("set", connects=False, check=_check_set_options, examples=SET_EXAMPLES)
 @click.argument("name", shell_complete=contexts.complete_name)
-@click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The brokers of the cluster.")
-@click.option("--command-config", metavar="FILE", help="Client properties file with the login of the cluster.")
-@click.option("--schema-registry", metavar="URL", help="The schema registry of the cluster; an empty text removes it.")
-@click.option("--placement-rules", metavar="FILE", help="The rules that every plan of 'kcli reassign' follows.")
-@click.option("--no-placement-rules", is_flag=True, help="Remove them from the context.")
-@click.option("--read-only", is_flag=True, help="Refuse every change of the cluster, also produces and commits.")
-@click.option("--protected", is_flag=True, help="Ask for the context's name before a change; a script needs --yes.")
-@click.option("--writable", is_flag=True, help="Lift --read-only or --protected.")
+@click.option("--bootstrap-server", metavar="HOST:PORT,...", help="The cluster's bootstrap servers.")
+@click.option("--command-config", metavar="FILE", help="Client properties file with the cluster's credentials.")
+@click.option("--schema-registry", metavar="URL", help="The cluster's schema registry; an empty string removes it.")
+@click.option("--placement-rules", metavar="FILE", help="Placement rules for all plans of 'kcli reassign'.")
+@click.option("--no-placement-rules", is_flag=True, help="Remove the placement rules.")
+@click.option(
+    "--read-only", is_flag=True, help="Reject every change, including producing records and committing offsets."
+)
+@click.option("--protected", is_flag=True, help="Ask for the context's name before each change; scripts need --yes.")
+@click.option("--writable", is_flag=True, help="Remove --read-only or --protected.")
 @options.output
 def set_(
     name: str,
@@ -81,9 +83,9 @@ def set_(
     protected: bool,
     writable: bool,
 ) -> Report:
-    """Create a context, or change its given settings. The first context becomes the current one.
+    """Create or update a context. The first context becomes the current one.
 
-    A context that is read-only or protected remembers the id of its cluster, and guards it under any address.
+    A read-only or protected context stores its cluster's id, so the protection applies under any address.
     """
     if not name.strip():
         raise Usage("A context needs a name.")
@@ -95,14 +97,17 @@ def set_(
     if writable:
         given |= {contexts.PROTECTION: "", contexts.CLUSTER_ID: ""}
     if not given:
-        raise Usage("A context names a cluster, its login, or both", "Add --bootstrap-server or --command-config.")
+        raise Usage(
+            "A context needs bootstrap servers, client properties, or both",
+            "Add --bootstrap-server or --command-config.",
+        )
     with contexts.changing() as saved:
         if given.keys().isdisjoint(contexts.SOURCE_KEYS):
             contexts.settings_of(saved, name)
         former = saved.named.get(name, {})
         settings = {key: text for key, text in (former | given).items() if text}
         if settings.keys().isdisjoint(contexts.SOURCE_KEYS):
-            raise Usage(f"Context {name} would name nothing", "Add --bootstrap-server, or delete the context.")
+            raise Usage(f"Context {name} would be empty", "Add --bootstrap-server, or delete the context.")
         if any(settings.get(key) != former.get(key) for key in ("bootstrap-server", "command-config")):
             settings.pop(contexts.CLUSTER_ID, None)
         report = _save(Contexts(saved.current or name, saved.named | {name: settings}), name)
@@ -147,7 +152,7 @@ def _remember_cluster_id(name: str, settings: Mapping[str, str]) -> str | None:
             return None
         again = shell_commands.line(("context", "set", name, f"--{settings[contexts.PROTECTION]}"))
         return (
-            f"{failure.message.rstrip('.')}. Without the cluster's id, the mark holds only for this context and its "
+            f"{failure.message.rstrip('.')}. Without the cluster's id, the protection covers only this context and its "
             f"addresses.\nWhen the cluster answers, repeat: {again}"
         )
     with contexts.changing() as saved:
@@ -171,8 +176,8 @@ def _registry_address(urls: str) -> str:
     if urls and not urls.startswith("file://"):
         registry_settings.parse_urls(urls)
     if urls != registry_settings.without_login(urls):
-        advice = "Write basic.auth.user.info=NAME:PASSWORD into the file of --command-config."
-        raise Usage("A context keeps no passwords, and this URL has one", advice)
+        advice = "Put basic.auth.user.info=NAME:PASSWORD in the --command-config file."
+        raise Usage("This URL contains a password, which a context cannot store", advice)
     return urls
 
 
@@ -200,7 +205,7 @@ def delete(name: str) -> Report:
 @command.command(examples="kcli context repair")
 @options.output
 def repair() -> Report:
-    """Repair a damaged file of contexts: keep all that can be read."""
+    """Repair a corrupt contexts file, keeping everything that is readable."""
     contexts_read, lost_lines, copy = contexts.repair()
     data = {
         "contexts": sorted(contexts_read.named),

@@ -110,18 +110,18 @@ def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[...
     help="The topic; it is created if it does not exist.",
 )
 @click.option("--num-records", type=INT, metavar="N", help="How many records to send.")
-@limit_options.limits("the latencies")
+@limit_options.limits("the latency")
 @click.option("--producer-acks", metavar="ACKS", help="1 or all.")
 @click.option("--record-size", type=INT, metavar="BYTES", help="The size of the values.")
 @_number_option("--record-key-size", "BYTES", "The size of the keys. Default: no key.")
 @_number_option("--num-headers", "N", "The number of headers. Default: 0.")
-@_number_option("--record-header-key-size", "BYTES", "The size of the headers' names.")
-@_number_option("--record-header-size", "BYTES", "The size of the headers' values; -1: null.")
+@_number_option("--record-header-key-size", "BYTES", "The size of each header key.")
+@_number_option("--record-header-size", "BYTES", "The size of each header value; -1: null.")
 @options.connection(opened=False)
 @options.output
 @options.gathered(limits=Limits, request=LatencyRequest)
 def command(connection: Connection, producer_acks: str, request: LatencyRequest, limits: Limits) -> Report:
-    """Send records one by one, and measure the time until each is read."""
+    """Measure end-to-end latency by producing and consuming one record at a time."""
     _check_numbers(request)
     topic, num_records = request.topic, limits.record_count(request.num_records)
     settings = dict(connection.settings) | {"acks": producer_acks, "linger.ms": "0", "fetch.max.wait.ms": "0"}

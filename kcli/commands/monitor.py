@@ -54,48 +54,53 @@ def check_options(given: Given) -> None:
     if given.has("terminal") and not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise Usage("--terminal needs a terminal", "kcli monitor --once prints the state once.")
     if given.has("role") and not given.has("hash-password"):
-        raise Usage("--role goes with --hash-password")
+        raise Usage("--role requires --hash-password")
     if given.has("output") and not given.has("once"):
-        raise Usage("--output goes with --once")
+        raise Usage("--output requires --once")
     if given.has("tls-certificate") != given.has("tls-key"):
-        raise Usage("--tls-certificate and --tls-key go together")
+        raise Usage("--tls-certificate and --tls-key must be used together")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
-@click.option("--port", type=click.IntRange(0, 65535), default=PORT, help=f"0: any free port. Default: {PORT}.")
 @click.option(
-    "--host", default="127.0.0.1", metavar="ADDRESS", help="The address to listen at. Default: only this machine."
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=PORT,
+    help=f"The port of the web UI; 0: any free port. Default: {PORT}.",
 )
-@click.option("--open", "open_browser", is_flag=True, help="Open the page in a browser.")
+@click.option(
+    "--host", default="127.0.0.1", metavar="ADDRESS", help="The address to listen on. Default: the loopback address."
+)
+@click.option("--open", "open_browser", is_flag=True, help="Open the web UI in a browser.")
 @click.option(
     "--allow-changes",
     is_flag=True,
-    help="Allow changes from the page: for editors, or else for users who open the printed address.",
+    help="Allow changes in the web UI, for editors or for users who open the printed URL.",
 )
 @click.option(
-    "--alerts", "alert_file", metavar="FILE", help="Rules for alerts, and where to send them (docs/guides/monitor.md)."
+    "--alerts", "alert_file", metavar="FILE", help="Alert rules and their recipients (see docs/guides/monitor.md)."
 )
-@click.option("--terminal", is_flag=True, help="Show brokers, topics, groups, findings and records here, live.")
-@click.option("--once", is_flag=True, help="Print the present state, and end.")
+@click.option("--terminal", is_flag=True, help="Show a live, read-only terminal UI instead.")
+@click.option("--once", is_flag=True, help="Print the current state and exit.")
 @click.option(
     "--interval",
     type=Seconds(0, 3600),
     metavar="SECONDS",
-    help=f"Between two polls. Default: {DEFAULT_INTERVAL_S:g}; with --once {ONCE_INTERVAL_S:g}, and 0 polls once, "
-    "without rates.",
+    help=f"The poll interval. Default: {DEFAULT_INTERVAL_S:g}; with --once {ONCE_INTERVAL_S:g}. "
+    "With 0, --once omits throughput.",
 )
 @click.option(
     "--also",
     metavar="CONTEXT",
     multiple=True,
     shell_complete=contexts.complete_name,
-    help="Another cluster that the page can show; can be repeated.",
+    help="Another cluster to show in the web UI; can be repeated.",
 )
 @click.option("--password-file", metavar="FILE", help="Require a password; the file has a hash for each role.")
-@click.option("--hash-password", is_flag=True, help="Ask for a password, and print a line for that file.")
-@click.option("--role", type=click.Choice(["viewer", "editor"]), help="With --hash-password: whose password it is.")
+@click.option("--hash-password", is_flag=True, help="Prompt for a password, and print a line for --password-file.")
+@click.option("--role", type=click.Choice(["viewer", "editor"]), help="With --hash-password: the password's role.")
 @click.option("--tls-certificate", metavar="FILE", help="Use TLS with this certificate (PEM).")
-@click.option("--tls-key", metavar="FILE", help="The key of the certificate (PEM).")
+@click.option("--tls-key", metavar="FILE", help="The certificate's private key (PEM).")
 @options.connection(opened=False)
 @options.output
 def command(
@@ -115,10 +120,10 @@ def command(
     tls_certificate: str | None,
     tls_key: str | None,
 ) -> Report:
-    """Show whether a cluster is up and in sync, how much is written and read, and which groups lag behind.
+    """Monitor a cluster's health, throughput and consumer lag.
 
-    Without --once, this serves a web page until you press Ctrl-C; /metrics has the same for Prometheus. It uses Kafka's
-    protocol, and the brokers' metrics if they offer them. It changes nothing without --allow-changes.
+    Without --once, this serves a web UI, and Prometheus metrics at /metrics, until you press Ctrl-C. It uses Kafka's
+    protocol, and the brokers' metrics if available. It changes nothing without --allow-changes.
     """
     if hash_password:
         from kcli.monitor import passwords

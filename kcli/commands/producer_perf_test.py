@@ -56,8 +56,8 @@ EXAMPLES = """
     kcli producer-perf-test --topic first --num-records 5000000 --transaction-duration-ms 100
 """
 METRICS = """\
-Print what the producer counted over the whole run, under Kafka's names. Left out: throttling by quotas, the
-largest record, failures that end a run.\
+Print the producer's metrics for the whole run, under Kafka's names. Not included: quota throttling, the
+maximum record size, fatal errors.\
 """
 # In a run without a number of records, the numbers of --payload-monotonic of two producers begin this far apart.
 NUMBERS_APART = 10**12
@@ -114,7 +114,7 @@ class ProducerPerfRequest(NamedTuple):
 
     @property
     def topics(self) -> str:
-        """The names of the topics, with commas between them."""
+        """The names of the topics, separated by commas."""
         return OWN_TOPIC if self.topic is None else self.topic
 
 
@@ -178,19 +178,19 @@ def _check_numbers(request: ProducerPerfRequest) -> None:
         raise Usage("--reporting-interval should be greater than zero.")
     record_options.check_key_range(request)
     if request.throughput == 0:
-        raise Usage("--throughput 0 would send nothing, ever. Use -1 for no limit.")
+        raise Usage("--throughput 0 would never send a record. Use -1 for no limit.")
 
 
 def _check_kcli_options(request: ProducerPerfRequest) -> None:
     """Check the options that Kafka's tool does not have."""
     most = request.record_size_max
     if most is not None and (most < (request.record_size or RECORD_BYTES) or _has_payloads(request)):
-        raise Usage("--record-size-max goes with --record-size, and is not below it.")
+        raise Usage("--record-size-max requires --record-size, and must not be smaller.")
     for name, value in {"record-size": request.record_size, "record-size-max": most}.items():
         if value is not None and value > payloads.MAX_RECORD_BYTES:
             raise Usage(f"--{name} is above {payloads.MAX_RECORD_BYTES}.")
     if not 1 <= request.producers <= MAX_PRODUCERS:
-        raise Usage(f"--producers is a number from 1 to {MAX_PRODUCERS}.")
+        raise Usage(f"--producers must be a number from 1 to {MAX_PRODUCERS}.")
     record_options.check_keys_and_headers(request)
     if request.producers > request.records - request.warmup_records:
         raise Usage("--producers is above the number of records.")
@@ -213,30 +213,32 @@ def _throughput(text: str) -> float:
     "--topic",
     metavar="TOPIC",
     shell_complete=options.topic_names,
-    help=f"The topic to write to, or several existing ones with commas. Default: {OWN_TOPIC}, which is created.",
+    help=f"The topic, or a comma-separated list of existing topics. Default: {OWN_TOPIC}, which is created.",
 )
-@click.option("--num-records", type=LONG, metavar="N", help="The number of records to write.")
-@limit_options.limits("the latencies")
+@click.option("--num-records", type=LONG, metavar="N", help="The number of records to produce.")
+@limit_options.limits("the latency")
 @click.option(
     "--throughput",
     type=_throughput,
     metavar="N",
     default=UNLIMITED,
-    help="The maximum of records per second; -1: no limit. Default: -1.",
+    help="The maximum throughput in records per second; -1: no limit. Default: -1.",
 )
 @click.option(
     "--record-size",
     type=INT,
     metavar="BYTES",
-    help=f"The size of the values, which are random letters. Default: {RECORD_BYTES}.",
+    help=f"The size of the values, which are random ASCII letters. Default: {RECORD_BYTES}.",
 )
 @click.option("--record-size-max", type=INT, metavar="BYTES", help="Vary the sizes between --record-size and this.")
 @record_options.payload_file
-@click.option("--payload-monotonic", is_flag=True, help="Use rising numbers as values.")
+@click.option("--payload-monotonic", is_flag=True, help="Use increasing numbers as values.")
 @record_options.keys_and_headers
-@click.option("--producers", type=INT, metavar="N", default=1, help="The number of processes that write. Default: 1.")
-@click.option("--command-property", multiple=True, metavar="K=V ...", help="Producer settings: one or more words.")
-@click.option("--command-config", metavar="FILE", help="A file of producer settings (security.protocol=... and so on).")
+@click.option("--producers", type=INT, metavar="N", default=1, help="The number of producer processes. Default: 1.")
+@click.option("--command-property", multiple=True, metavar="K=V ...", help="One or more producer configs.")
+@click.option(
+    "--command-config", metavar="FILE", help="Producer properties file, for example with TLS and SASL configs."
+)
 @click.option("--producer-props", multiple=True, metavar="K=V ...", help="Deprecated: --command-property.")
 @click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
 @click.option("--print-metrics", is_flag=True, help=METRICS)
@@ -256,12 +258,12 @@ def _throughput(text: str) -> float:
     "--random-seed",
     type=LONG,
     metavar="N",
-    help="Write the random values and keys that Kafka's tool writes with this seed. Default: 0.",
+    help="The seed for values and keys; they match those of Kafka's tool. Default: 0.",
 )
 @options.output
 @options.gathered(limits=Limits, request=ProducerPerfRequest)
 def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
-    """Write records as fast as possible, or at a given rate, and report rates and latencies."""
+    """Produce records as fast as possible or at a given rate, and report throughput and latency."""
     # As in Kafka's tool, a negative number means no warm-up.
     request = request._replace(warmup_records=max(request.warmup_records, 0))
     _check_numbers(request)
@@ -308,7 +310,7 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
     make_payloads = _payloads(request, wide=settings.codec != 0)
     topics = [name for name in (part.strip() for part in request.topics.split(",")) if name]
     if not topics:
-        raise Usage("--topic names no topic.")
+        raise Usage("--topic must not be empty.")
     throughput = request.throughput / producers if request.throughput > 0 else -1.0
     headers = record_options.make_headers(request)
     transaction_ms = request.transaction_duration_ms or TRANSACTION_MS

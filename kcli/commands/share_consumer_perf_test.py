@@ -64,16 +64,16 @@ def check_options(given: Given) -> None:
     type=INT,
     metavar="BYTES",
     default=perf_consumers.FETCH_BYTES,
-    help="The maximum of a fetch. Default: 1048576.",
+    help="The maximum fetch size. Default: 1048576.",
 )
 @perf_consumers.client
 @perf_consumers.reporting_options(
-    "Print the consumers' metrics about the network.", "Also print a row for each interval of each consumer."
+    "Print the consumers' network metrics.", "Also print a row for each interval of each consumer."
 )
 @options.output
 @options.gathered(limits=Limits, shared=ConsumerOptions, request=SharePerfRequest)
 def command(request: SharePerfRequest) -> Report:
-    """Read as members of a share group as fast as possible, and report the rates."""
+    """Consume in a share group as fast as possible, and report the throughput."""
     records = perf_consumers.record_count(request.shared)
     _check_numbers(request)
     connection = _connection(request)
@@ -113,7 +113,7 @@ def command(request: SharePerfRequest) -> Report:
 
 def _check_numbers(request: SharePerfRequest) -> None:
     if not 0 < request.threads <= MAX_CONSUMERS:
-        raise Usage(f"--threads is a number from 1 to {MAX_CONSUMERS}.")
+        raise Usage(f"--threads must be a number from 1 to {MAX_CONSUMERS}.")
     perf_consumers.check_numbers(request.shared)
 
 

@@ -58,7 +58,7 @@ def command() -> None:
 @command.command("list", examples="kcli tools list")
 @options.output
 def list_() -> Report:
-    """List Kafka's scripts, the commands that replace them, and what a shell runs by their names."""
+    """List Kafka's scripts, their kcli equivalents, and what each name resolves to on the PATH."""
     scripts = [_script(name) for name in FILES]
     rows = [
         (
@@ -80,7 +80,7 @@ def list_() -> Report:
 def install(directory: str, force: bool, no_suffix: bool) -> Report:
     """Install the commands into a directory, which is created if necessary. Existing files are not changed.
 
-    Even --force keeps Kafka's scripts that need a JVM, and kafka-run-class.sh, which starts it for them.
+    Even --force keeps the Kafka scripts that need a JVM, and kafka-run-class.sh, which they call.
     """
     directory, program = _absolute(directory), _program()
     names = sorted(name.removesuffix(SUFFIX) if no_suffix else name for name in FILES)
@@ -89,7 +89,7 @@ def install(directory: str, force: bool, no_suffix: bool) -> Report:
         others = f"and {len(existing) - 1} others exist and are" if existing[1:] else "exists and is"
         raise Failure(
             f"{os.path.join(directory, existing[0])} {others} not from kcli. Nothing was changed.",
-            f"Choose another directory, or say --force: it renames them to NAME{BACKUP_SUFFIX}.",
+            f"Choose another directory, or add --force to rename them to NAME{BACKUP_SUFFIX}.",
         )
     foreign = [name for name in existing if _tool(name) not in (*kafka_scripts.TOOLS, *confluent_scripts.COMMANDS)]
     installed = [name for name in names if name not in foreign]
@@ -142,7 +142,7 @@ def uninstall(directory: str) -> Report:
 
 def _absolute(directory: str) -> str:
     if not directory:  # from a variable that is not set: this must not mean the current folder
-        raise Usage("DIR names no directory: it is empty")
+        raise Usage("DIR must not be empty")
     return os.path.abspath(directory)
 
 
@@ -211,4 +211,4 @@ def _path_advice(directory: str, name: str) -> str | None:
     if first and os.path.realpath(os.path.dirname(first)) == os.path.realpath(directory):
         return None
     reason = f"{first} comes first on your PATH" if first else f"{directory} is not on your PATH"
-    return f'{reason}. Put it in front: export PATH={shlex.quote(directory)}:"$PATH"'
+    return f'{reason}. Prepend it: export PATH={shlex.quote(directory)}:"$PATH"'

@@ -61,7 +61,9 @@ def check_options(given: Given) -> None:
 
 
 @click.command(cls=argparse4j.Tool, check=check_options, examples=EXAMPLES, bare_help=True)
-@click.option("--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to read.")
+@click.option(
+    "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to consume from."
+)
 @click.option(
     "--group-id",
     metavar="GROUP",
@@ -73,7 +75,7 @@ def check_options(given: Given) -> None:
 @click.option("--group-protocol", metavar="NAME", default=CLASSIC, help="classic or consumer. Default: classic.")
 @click.option("--group-remote-assignor", metavar="NAME", help="For the consumer protocol: uniform or range.")
 @click.option("--group-instance-id", metavar="ID", help="Join as a static member with this id.")
-@click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after so many. Default: never.")
+@click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after this many records. Default: never.")
 @click.option("--session-timeout", type=INT, metavar="MS", help="For the classic protocol. Default: 45000.")
 @click.option("--verbose", is_flag=True, help="Report each record.")
 @click.option("--enable-autocommit", is_flag=True, help="Commit at intervals, not after each poll.")
@@ -93,14 +95,14 @@ def check_options(given: Given) -> None:
     default=f"{PACKAGE}RangeAssignor",
     help=f"For the classic protocol. Default: {PACKAGE}RangeAssignor.",
 )
-@click.option("--command-config", metavar="FILE", help="A file of consumer settings; options take precedence.")
+@click.option("--command-config", metavar="FILE", help="Consumer properties file; options take precedence.")
 @click.option("--consumer.config", "consumer_config", metavar="FILE", help="Deprecated: --command-config.")
 @options.gathered(request=VerifiableConsumerRequest)
 def command(request: VerifiableConsumerRequest) -> int:
-    """Read as a member of a group, and report it as JSON."""
+    """Consume in a group, and print each event as JSON."""
     # With a negative timeout, Kafka's tool never ends.
     if request.close_timeout < 0:
-        raise Usage("The timeout cannot be negative.", "--close-timeout is a number of milliseconds, 0 or more.")
+        raise Usage("The timeout cannot be negative.", "--close-timeout must be 0 or more milliseconds.")
     connection = options.connect_to(request.bootstrap_server, request.command_config or request.consumer_config)
     settings = _settings(request, connection.settings)
     connection = connection._replace(settings=settings)

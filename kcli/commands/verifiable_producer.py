@@ -60,15 +60,19 @@ def check_options(given: Given) -> None:
 
 @click.command(cls=argparse4j.Tool, check=check_options, examples=EXAMPLES, bare_help=True)
 @click.option(
-    "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to write to."
+    "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to produce to."
 )
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
-@click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after so many records. Default: never.")
+@click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after this many records. Default: never.")
 @click.option(
-    "--throughput", type=INT, metavar="N", default=-1, help="The maximum of records per second. Default: no limit."
+    "--throughput",
+    type=INT,
+    metavar="N",
+    default=-1,
+    help="The maximum throughput in records per second. Default: no limit.",
 )
 @click.option(
-    "--acks", type=click.Choice(["0", "1", "-1"]), default="-1", help="Which replicas must have a record. Default: -1."
+    "--acks", type=click.Choice(["0", "1", "-1"]), default="-1", help="The producer's acks config. Default: -1."
 )
 @click.option(
     "--message-create-time",
@@ -77,15 +81,15 @@ def check_options(given: Given) -> None:
     default=-1,
     help="The timestamp of the first record, in ms. Default: now.",
 )
-@click.option("--value-prefix", type=INT, metavar="N", help="Write N.0, N.1 ... instead of 0, 1 ...")
+@click.option("--value-prefix", type=INT, metavar="N", help="Produce N.0, N.1 ... instead of 0, 1 ...")
 @click.option("--repeating-keys", type=INT, metavar="N", help="Repeat the keys 0 to N-1. Default: no keys.")
-@click.option("--command-config", metavar="FILE", help="A file of producer settings, which take precedence.")
+@click.option("--command-config", metavar="FILE", help="Producer properties file; it overrides the options.")
 @click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
 @options.gathered(request=VerifiableProducerRequest)
 def command(request: VerifiableProducerRequest) -> int:
-    """Write rising numbers, and report each as JSON."""
+    """Produce increasing numbers, and print each result as JSON."""
     if request.throughput == 0:
-        raise Usage("--throughput 0 would send nothing, ever. Use -1 for no limit.")
+        raise Usage("--throughput 0 would never send a record. Use -1 for no limit.")
     if (first_ms := request.message_create_time) > 0 and (doubt := doubtful_number(first_ms)):
         print_message(f"Warning: --message-create-time {doubt.message}")
     config = request.command_config or request.producer_config
@@ -140,9 +144,7 @@ class _ProducerRun:
             try:
                 with DeferredStop(network.wake) as producer.hold:
                     if code and not producer.flush(EXPLAIN_AFTER_MS):
-                        print_message(
-                            "The last records are not acknowledged yet. Waiting for that; Ctrl-C gives them up."
-                        )
+                        print_message("Waiting for the last records to be acknowledged. Press Ctrl-C to abandon them.")
                     producer.flush()
                 return code
             except Stopped as stopped:

@@ -27,7 +27,7 @@ POLL_MS, ACKNOWLEDGE_MS = 5_000.0, 60_000.0
 AUTO, SYNC, ASYNC = MODES = ("auto", "sync", "async")
 RESETS = ("earliest", "latest")
 TYPES = {"ACCEPT": ACCEPT, "REJECT": REJECT, "RENEW": RENEW, "RELEASE": RELEASE}  # in the order of Kafka's output
-PATTERN_ADVICE = "Choose from accept, release, reject and renew, with commas between them."
+PATTERN_ADVICE = "Choose from accept, release, reject and renew, separated by commas."
 EXAMPLES = """
     kcli verifiable-share-consumer --topic numbers --group-id check --max-messages 1000 --offset-reset-strategy earliest
     kcli verifiable-share-consumer --topic numbers --group-id check --verbose > read.json      # until Ctrl-C
@@ -50,7 +50,9 @@ class VerifiableShareRequest(NamedTuple):
 
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES, bare_help=True)
-@click.option("--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to read.")
+@click.option(
+    "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to consume from."
+)
 @click.option(
     "--group-id",
     metavar="GROUP",
@@ -59,7 +61,7 @@ class VerifiableShareRequest(NamedTuple):
     help="The share group to join.",
 )
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
-@click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after so many records. Default: never.")
+@click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after this many records. Default: never.")
 @click.option("--verbose", is_flag=True, help="Report each record.")
 @click.option(
     "--acknowledgement-mode",
@@ -77,12 +79,12 @@ class VerifiableShareRequest(NamedTuple):
     "--offset-reset-strategy",
     metavar="NAME",
     default="",
-    help="Where the group starts: earliest or latest. This changes the group's setting permanently.",
+    help="Where the group starts: earliest or latest. This changes the group's config permanently.",
 )
-@click.option("--command-config", metavar="FILE", help="A file of consumer settings; options take precedence.")
+@click.option("--command-config", metavar="FILE", help="Consumer properties file; options take precedence.")
 @options.gathered(request=VerifiableShareRequest)
 def command(request: VerifiableShareRequest) -> int:
-    """Read as a member of a share group, and report it as JSON."""
+    """Consume in a share group, and print each event as JSON."""
     mode = request.acknowledgement_mode
     if mode.lower() not in MODES:
         tool = "org.apache.kafka.tools.VerifiableShareConsumer.AcknowledgementMode"

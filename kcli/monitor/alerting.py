@@ -44,7 +44,7 @@ def load_settings(path: str) -> AlertSettings:
     try:
         rules = alert_rules.parse_rules(document["rules"])
     except re.error as error:
-        raise Setup(f"{path} has a wrong regular expression: {error}") from error
+        raise Setup(f"{path} has an invalid regular expression: {error}") from error
     mail = document.get("mail")
     return AlertSettings(
         rules,
@@ -73,7 +73,7 @@ class Alerting:
         errors = [delivery.error for delivery in self.deliveries if delivery.error]
         if not errors:
             return None
-        return Failure(f"An alert could not be delivered. {'; '.join(errors)}", "It is tried again after each poll.")
+        return Failure(f"An alert could not be delivered. {'; '.join(errors)}", "Delivery is retried after each poll.")
 
     def update(self, state: ClusterState | None, error: Failure | None) -> None:
         """Check the rules after a poll, and hand over new alerts. If the poll failed, `error` says why."""

@@ -50,12 +50,12 @@ class Access(NamedTuple):
         if not self.allows_changes:
             raise ChangesNotAllowed("This monitor does not allow changes", "Start it with --allow-changes.")
         if user and user.role == VIEWER:
-            raise ChangesNotAllowed("A viewer may not change anything", "Sign in with the editor's password.")
+            raise ChangesNotAllowed("The viewer role cannot make changes", "Sign in with the editor's password.")
         sent_key = request.headers.get(KEY_HEADER, "").encode()
         has_key = self.key is not None and secrets.compare_digest(sent_key, self.key.encode())
         if not has_key and not (user and user.role == EDITOR):
-            advice = "Open the address that kcli monitor has printed."
-            raise ChangesNotAllowed("This page may not change anything", advice)
+            advice = "Open the URL that kcli monitor printed."
+            raise ChangesNotAllowed("This browser is not authorized to make changes", advice)
         return Editor(user.name if user and user.name else _local_user(), request.client.host if request.client else "")
 
     def refusal(self, request: Request) -> ChangesNotAllowed | None:
@@ -218,7 +218,7 @@ async def _body(request: Request) -> bytearray:
 
 
 def _form(request: Request, body: bytearray) -> QueryParams:
-    """The fields in a JSON object of texts. Raises Failure."""
+    """The fields in a JSON object of strings. Raises Failure."""
     # A browser sends this type from another origin only if the server agrees, which this one never does.
     if request.headers.get("content-type") != JSON:
         raise ChangesNotAllowed(f"A POST request must have the type {JSON}")
@@ -227,7 +227,7 @@ def _form(request: Request, body: bytearray) -> QueryParams:
     except orjson.JSONDecodeError as error:
         raise Usage(f"The form is not JSON: {error}") from error
     if not isinstance(fields, dict) or not all(isinstance(value, str) for value in fields.values()):
-        raise Usage("The form is not a JSON object of texts")
+        raise Usage("The form is not a JSON object of strings")
     return QueryParams(fields)
 
 

@@ -55,7 +55,7 @@ class ClusterQueries:
     def settings(self, fields: Fields) -> Row:
         """All settings of a topic or broker, or the log levels of a broker."""
         kind, name = fields.get("kind", ""), fields.get("name", "")
-        entity_option = choice(fields, "kind", SETTING_OPTIONS, "There are no settings of this kind")
+        entity_option = choice(fields, "kind", SETTING_OPTIONS, "There are no configs of this kind")
         if kind != "topic" and name not in map(str, self._poll_loop.current_state().poll.alive):
             return {"rows": None, "refused": f"Broker {name} does not answer.", "line": None}
 

@@ -105,7 +105,7 @@ class CommandRequests:
     def answer(self, fields: Fields, editor: Editor) -> Row:
         change = self._change(fields)
         if change.audited.user != editor.name:
-            raise ChangesNotAllowed(f"Only {change.audited.user} can answer this question", "You can stop the command.")
+            raise ChangesNotAllowed(f"Only {change.audited.user} can answer this prompt", "You can stop the command.")
         yes = fields.get("yes") == "true"
         if yes and change.command.resets and change.status.state == ASKING:
             self._poll_loop.announce_reset(change.command.resets)
@@ -128,7 +128,7 @@ class CommandRequests:
     def _change(self, fields: Fields) -> Change:
         change = self.runner.get(fields.get("id", ""))
         if change is None:
-            raise Usage("The monitor does not know this command", "It may have been started again since.")
+            raise Usage("The monitor does not know this command", "It may have been restarted.")
         return change
 
 

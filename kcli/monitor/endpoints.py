@@ -152,7 +152,7 @@ class Endpoints:
         """For Prometheus; an error while the cluster does not answer."""
         state, error = self.poll_loop.status.state, self.poll_loop.error
         if state is None or error is not None:
-            return PlainTextResponse(f"{error or 'The first poll has not ended yet.'}\n", 503)
+            return PlainTextResponse(f"{error or 'The first poll has not finished yet.'}\n", 503)
         return Response(exporter.metrics_page(state), media_type="text/plain; version=0.0.4; charset=utf-8")
 
     def _earlier_sample(self, state: ClusterState) -> Sample:

@@ -116,9 +116,9 @@ def _parse_line(line: str) -> tuple[str | None, _Hash]:
         format_, salt, digest = parts
         password_hash = _Hash(bytes.fromhex(salt), bytes.fromhex(digest))
     except ValueError:
-        raise Setup("The password file has no hash from kcli", ADVICE) from None
+        raise Setup("The password file has no valid password hash", ADVICE) from None
     if format_ != FORMAT or not password_hash.digest:
-        raise Setup("The password file has no hash from kcli", ADVICE)
+        raise Setup("The password file has no valid password hash", ADVICE)
     return role, password_hash
 
 

@@ -103,7 +103,7 @@ class PollLoop:
         """The state of the last poll that has succeeded. Raises Failure: there is none."""
         status = self.status
         if status.state is None:
-            raise status.error or Failure("The first poll of the cluster has not ended yet")
+            raise status.error or Failure("The first poll of the cluster has not finished yet")
         return status.state
 
     def poll_now(self) -> None:

@@ -92,7 +92,7 @@ class ReleasedRoutes:
 
     def _run(self, fields: Fields, editor: Editor) -> Row:
         if self._own_change and self._own_change.status.state in (RUNNING, ASKING):
-            raise AlreadyChanging("Something is being changed already", "Wait for it, or stop it.")
+            raise AlreadyChanging("Another change is in progress", "Wait for it, or stop it.")
         if "line" in fields:
             command = self._commands.command({"form": "fix", "line": fields["line"]})._replace(question=None)
         else:

@@ -32,8 +32,8 @@ VERBS = {
     "DELETE": "delete",
     "ALTER": "alter",
     "DESCRIBE": "describe",
-    "DESCRIBE_CONFIGS": "see the settings of",
-    "ALTER_CONFIGS": "change the settings of",
+    "DESCRIBE_CONFIGS": "describe the configs of",
+    "ALTER_CONFIGS": "alter the configs of",
     "CLUSTER_ACTION": "act as a broker of",
     "IDEMPOTENT_WRITE": "write idempotently to",
     "TWO_PHASE_COMMIT": "commit in two phases with",
@@ -44,7 +44,7 @@ VERBS_OF_KINDS = {("CLUSTER", "CREATE"): "create topics in", ("GROUP", "READ"): 
 CAVEATS = {
     SUPER_USERS: "Super users may do everything, and brokers do not report who they are.",
     ALLOW_IF_NO_ACL: f"Everybody may if {ALLOW_IF_NO_ACL} is true, which brokers do not report.",
-    AUTHORIZER: "The authorizer of this cluster may have other rules, too.",
+    AUTHORIZER: "The authorizer of this cluster may apply additional rules.",
 }
 
 

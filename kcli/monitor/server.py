@@ -139,7 +139,7 @@ def _listen(address: ListenAddress) -> socket.socket:
         reason = os.strerror(error.errno) if error.errno else str(error)
         is_wrong_host = error.errno == errno.EADDRNOTAVAIL
         raise Setup(
-            f"The monitor cannot listen at {address.host}:{address.port}: {reason}",
+            f"The monitor cannot listen on {address.host}:{address.port}: {reason}",
             "Choose another address with --host, such as ::1." if is_wrong_host else "--port 0 uses any free port.",
         ) from error
 
@@ -163,7 +163,7 @@ def _load_passwords(address: ListenAddress) -> Passwords | None:
     if not is_loopback(address.host) and not (address.password_file and address.certificate):
         raise Setup(
             f"Other machines can connect to {address.host}: that requires a password and TLS",
-            "Add --password-file FILE --tls-certificate FILE --tls-key FILE, or leave out --host.",
+            "Add --password-file FILE --tls-certificate FILE --tls-key FILE, or omit --host.",
         )
     if address.password_file is None:
         return None

@@ -91,7 +91,7 @@ class Room(NamedTuple):
         """The message if one of several runs, or the only one, has used up its room."""
         if self.records is None or sent < self.records // runs:
             return ()
-        return ("The run has ended before its time: the disk of the local cluster is nearly full.",)
+        return ("The run ended early: the disk of the local cluster is nearly full.",)
 
 
 def describe_size(size: float, replicated: float) -> str:
@@ -127,7 +127,7 @@ def find_room(writing: Writing, topics: Sequence[TopicStorage], free_bytes: int 
     replicas = f" with {copies:g} replicas" if copies > 1 else ""
     raise Setup(
         f"{free}, and this run needs {format_size(int(peak))}{replicas}",
-        f"About {fitting_records:,} such records fit. Write fewer, or use fewer replicas or less retention.",
+        f"About {fitting_records:,} such records fit. Produce fewer, or reduce the replication factor or retention.",
     )
 
 

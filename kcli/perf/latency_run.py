@@ -137,7 +137,7 @@ class LatencyRun:
         record = records[0]
         if (record.key, record.value, record.headers) != expected:
             raise Failure(
-                "The record that was read is not the one that was sent", "Does another producer write to the topic?"
+                "The record that was read is not the one that was sent", "Is another producer using the topic?"
             )
         if len(records) > 1:
             raise Failure(f"Only one result was expected during this test. We found [{len(records)}]")

@@ -12,7 +12,7 @@ from kcli.perf.limits import BYTES_PER_S, MISSED, Rate
 from kcli.text import quantities
 
 NUMBER = r"[0-9]{1,15}(?:\.[0-9]{1,9})?"
-RATE_HELP = "records per second, or bytes as in 20MB/s"
+RATE_HELP = "records per second, or bytes such as 20MB/s"
 
 
 class Quantity(NamedTuple):
@@ -60,10 +60,10 @@ def _rate(text: str) -> Rate:
 
 DURATION = Quantity("DURATION", _duration_ms, "a duration above zero, such as 30s or 5m")
 LATENCY = Quantity("DURATION", _latency_ms, "a latency, such as 50ms or 2s")
-RATE = Quantity("RATE", _rate, "a rate above zero, such as 20000 (records per second) or 20MB/s")
+RATE = Quantity("RATE", _rate, "a throughput above zero, such as 20000 (records per second) or 20MB/s")
 
 min_rate = RATE.option(
-    "--min-rate", help=f"Exit with {MISSED} if the rate is lower: {RATE_HELP}. The MB/sec of Kafka's tools are MiB/s."
+    "--min-rate", help=f"Exit with {MISSED} if the throughput is lower: {RATE_HELP}. Kafka's MB/sec means MiB/s."
 )
 
 
@@ -71,6 +71,6 @@ def limits(latency: str, run: str = "the run") -> Decorator:
     """The three options. `latency` names the latency that --max-p99 is about, `run` what --duration ends."""
     return together(
         DURATION.option("--duration", help=f"End {run} after this time, such as 60s, or after --num-records."),
-        LATENCY.option("--max-p99", help=f"Exit with {MISSED} if the 99th percentile of {latency} is longer."),
+        LATENCY.option("--max-p99", help=f"Exit with {MISSED} if the 99th percentile of {latency} is higher."),
         min_rate,
     )

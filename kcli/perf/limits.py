@@ -35,7 +35,7 @@ class CheckedLimit(NamedTuple):
 
     @property
     def complaint(self) -> str:
-        subject, side = ("The 99th percentile", "above") if self.unit == "ms" else ("The rate", "below")
+        subject, side = ("The 99th percentile", "above") if self.unit == "ms" else ("The throughput", "below")
         limit = f"--{self.option} {format_amount(self.limit, self.unit)}"
         if self.measured is None:
             return f"{subject} is unknown, so {limit} is not met."

@@ -19,17 +19,17 @@ FETCH_BYTES, TIMEOUT_MS, INTERVAL_MS = 1 << 20, 10_000, 5000
 IDLE_SHARE, MIN_IDLE_MS = 0.1, 500.0
 DATE_FORMAT = "yyyy-MM-dd HH:mm:ss:SSS"
 
-topic = click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to read.")
+topic = click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume from.")
 records = together(
-    click.option("--num-records", type=LONG, metavar="N", help="How many records to read."),
+    click.option("--num-records", type=LONG, metavar="N", help="The number of records to consume."),
     click.option("--messages", type=LONG, metavar="N", help="Deprecated: --num-records."),
-    limit_options.limits("the waits for records"),
+    limit_options.limits("the poll latency"),
 )
 client = together(
     click.option("--socket-buffer-size", type=INT, metavar="BYTES", help="The receive buffer. Default: the system's."),
-    click.option("--command-property", multiple=True, metavar="KEY=VALUE", help="One consumer setting; repeatable."),
+    click.option("--command-property", multiple=True, metavar="KEY=VALUE", help="A consumer config; can be repeated."),
     click.option(
-        "--command-config", metavar="FILE", help="A file of consumer settings (security.protocol=... and so on)."
+        "--command-config", metavar="FILE", help="Consumer properties file, for example with TLS and SASL configs."
     ),
     click.option("--consumer.config", "consumer_config", metavar="FILE", help="Deprecated: --command-config."),
 )
@@ -71,12 +71,12 @@ def reporting_options(metrics: str, details: str) -> Decorator:
             default=INTERVAL_MS,
             help="The interval between reports. Default: 5000.",
         ),
-        click.option("--hide-header", is_flag=True, help="Leave out the names of the columns."),
+        click.option("--hide-header", is_flag=True, help="Omit the header row."),
         click.option(
             "--date-format",
             metavar="PATTERN",
             default=DATE_FORMAT,
-            help=f"As Java's SimpleDateFormat. Default: {DATE_FORMAT}.",
+            help=f"A Java SimpleDateFormat pattern. Default: {DATE_FORMAT}.",
         ),
         click.option(
             "--timeout",
@@ -111,7 +111,7 @@ def check_numbers(shared: ConsumerOptions) -> None:
     if shared.reporting_interval <= 0:
         raise Usage("Reporting interval must be greater than 0.")
     if shared.timeout < 0:
-        raise Usage("--timeout is a number of milliseconds, 0 at least.")
+        raise Usage("--timeout must be 0 or more milliseconds.")
     if shared.fetch_size is not None and shared.fetch_size <= 0:
         raise Usage("--fetch-size should be greater than zero.")
 
@@ -129,11 +129,11 @@ def is_incomplete(shared: ConsumerOptions, records: int, elapsed_ms: float) -> b
 def idle_notice(shared: ConsumerOptions, last_record_ms: float, elapsed_ms: float) -> str | None:
     """The notice if a run has waited out its --duration at the end of a topic, which lowers its rate."""
     if not last_record_ms and elapsed_ms >= shared.limits.duration_ms:
-        return "No records came during the run."
+        return "No records arrived during the run."
     idle_ms = elapsed_ms - last_record_ms
     if elapsed_ms < shared.limits.duration_ms or idle_ms < max(IDLE_SHARE * elapsed_ms, MIN_IDLE_MS):
         return None
-    return f"No records came in the last {format_duration(idle_ms / 1000)} of the run. The rates include that time."
+    return f"No records arrived in the last {format_duration(idle_ms / 1000)} of the run. The results include it."
 
 
 def run_data(shared: ConsumerOptions) -> dict[str, float | None]:

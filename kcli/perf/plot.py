@@ -39,7 +39,7 @@ def check_possible(path: str) -> None:
     if importlib.util.find_spec("matplotlib") is None:
         raise missing_libraries("--png", ["matplotlib"])
     if os.path.isdir(path) or not os.access(os.path.dirname(path) or ".", os.W_OK):
-        raise Setup(f"Cannot write {path}", "Name a file in a folder that exists, and to which you may write.")
+        raise Setup(f"Cannot write {path}", "Specify a file in an existing, writable directory.")
 
 
 def finish_latency_axes(axes: Any) -> None:

@@ -19,16 +19,19 @@ MAX_KEY_BYTES = len(KEY_PATTERN % MAX_KEYS)  # those of --record-key-range are s
 TRANSACTION_MS = 3000
 
 payload_file = together(
-    click.option("--payload-file", metavar="FILE", help="Choose the values at random from this file."),
+    click.option("--payload-file", metavar="FILE", help="Pick record values at random from this file."),
     click.option(
-        "--payload-delimiter", metavar="REGEX", default="\\n", help="The separator in that file. Default: a line feed."
+        "--payload-delimiter",
+        metavar="REGEX",
+        default="\\n",
+        help="The delimiter in --payload-file. Default: a newline.",
     ),
 )
 keys_and_headers = together(
-    click.option("--keys", type=INT, metavar="N", default=0, help="The number of different keys. Default: no keys."),
+    click.option("--keys", type=INT, metavar="N", default=0, help="The number of distinct keys. Default: no keys."),
     click.option("--headers", type=INT, metavar="N", default=0, help="The number of headers. Default: 0."),
     click.option(
-        "--header-size", type=INT, metavar="BYTES", default=16, help="The size of the headers' values. Default: 16."
+        "--header-size", type=INT, metavar="BYTES", default=16, help="The size of each header value. Default: 16."
     ),
 )
 key_range = together(
@@ -38,16 +41,16 @@ key_range = together(
         type=click.Choice(DISTRIBUTIONS),
         default=NO_KEYS,
         metavar="NAME",
-        help="How these keys are used: range (in turn) or random. Default: none.",
+        help="How keys are picked: range (in order) or random. Default: none.",
     ),
 )
 transactions = together(
-    click.option("--transactional-id", metavar="ID", help="Write in transactions, with this id."),
+    click.option("--transactional-id", metavar="ID", help="Produce in transactions with this transactional id."),
     click.option(
         "--transaction-duration-ms",
         type=LONG,
         metavar="MS",
-        help=f"Write in transactions that are committed after this time. Default with an id: {TRANSACTION_MS}.",
+        help=f"Produce in transactions, and commit at this interval. Default with an id: {TRANSACTION_MS}.",
     ),
 )
 
@@ -86,7 +89,7 @@ def check_keys_and_headers(request: KeysAndHeaders) -> None:
         ("header-size", request.header_size, MAX_HEADER_BYTES),
     ):
         if not 0 <= number <= high:
-            raise Usage(f"--{name} is a number from 0 to {high}.")
+            raise Usage(f"--{name} must be a number from 0 to {high}.")
     if request.keys and request.record_key_range:
         raise Usage("--keys and --record-key-range cannot be specified together.")
 

@@ -150,6 +150,6 @@ def compression_notice(counted_bytes: int, batch_bytes: int) -> str | None:
     if not 0 < batch_bytes < counted_bytes * UNLIKELY_COMPRESSION:
         return None
     return (
-        f"Compression has shrunk the records to {batch_bytes / counted_bytes:.1%}: the brokers got only "
+        f"Compression reduced the records to {batch_bytes / counted_bytes:.1%}: the brokers got only "
         f"{format_size(batch_bytes)} of {format_size(counted_bytes)}. Real records are likely to be more varied."
     )

@@ -31,7 +31,7 @@ def test_a_search_says_what_it_has_covered_and_goes_on(editor, cluster, topic: s
     produce(cluster.bootstrap, topic, [b"order %d%s" % (n, b" Lost" * (n % 100 == 0)) for n in range(7_000)])
     editor.go("records", name=topic, text="lost")
     editor.shows("Searched 5,000 of 7,000 records, back to", "50 match so far")
-    editor.press("Search on")
+    editor.press("Continue")
     editor.shows("Searched all 7,000 records: 70 match.")
     expect(values(editor)).to_have_text([f"order {n} Lost" for n in range(6_900, -1, -100)])
     editor.fill({"Match case": True})
@@ -82,17 +82,17 @@ def test_the_monitor_ends_quietly_while_a_page_follows_records(browser, cluster,
 def test_a_record_is_sent_and_its_line_prints_it(editor, cluster, topic: str) -> None:
     editor.go("records", name=topic)
     record = {"Key": "it's", "Value": '{"id": 12345678901234567890}', "Headers": "a=1\na=2", "Partition": "1"}
-    editor.change("Send record", record, preview="| kcli console-producer")
+    editor.change("Produce record", record, preview="| kcli console-producer")
     editor.main.locator(".records summary").click()
     editor.shows('"id": 12345678901234567890')
-    editor.press("Copy the kcli line")
+    editor.press("Copy as command")
     editor.shows("Copied")
     sent = json.loads(kcli(*shlex.split(editor.clipboard())[1:]).stdout)
     assert (sent["partition"], sent["key"], sent["value"]) == (1, "it's", record["Value"])
     assert sent["headers"] == [{"key": "a", "value": "1"}, {"key": "a", "value": "2"}]
 
 
-@pytest.mark.parametrize("button", ["Send again", "Edit and send"])
+@pytest.mark.parametrize("button", ["Produce again", "Edit and produce"])
 @pytest.mark.parametrize("value", [b"\xff\x00", b"two\r\nlines", b"large" * 20_000], ids=["binary", "crlf", "large"])
 def test_a_record_is_sent_again_with_the_same_bytes(editor, cluster, topic: str, button: str, value: bytes) -> None:
     produce(cluster.bootstrap, topic, [value], key=b"k\n", headers=[("raw", b"\xfe"), ("none", None)])
@@ -101,7 +101,7 @@ def test_a_record_is_sent_again_with_the_same_bytes(editor, cluster, topic: str,
     editor.press(button)
     expect(editor.dialog).to_be_visible()
     editor.press("Preview")
-    expect(editor.dialog).to_contain_text("It cannot be taken back.")
+    expect(editor.dialog).to_contain_text("This cannot be undone.")
     editor.confirm()
     first, second = ({**row, "offset": 0, "timestamp": 0} for row in printed(cluster, topic))
     assert first == second
@@ -113,7 +113,7 @@ def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, 
     RegistryClient(cluster.login).register(f"{topic}-value", Schema(AVRO, json.dumps(ORDER)))
     editor.go("topic", name=topic)
     editor.shows(f"{topic}-value version 1, AVRO", "<img src=x")
-    editor.press("Send record")
+    editor.press("Produce record")
     expect(editor.dialog.get_by_label("Value", exact=True)).to_have_value('{\n  "id": 0\n}')
     editor.fill({"Value": '{"id": "seven"}'})
     editor.press("Preview")
@@ -125,7 +125,7 @@ def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, 
     editor.dialog.get_by_role("link", name="Show the record").click()
     expect(values(editor)).to_have_text(['{"id":4711}'])
     assert "value_schema" in printed(cluster, topic)[0]
-    editor.change("Send record", {"Value as": "text", "Partition": "1"}, preview="is sent without a schema")
+    editor.change("Produce record", {"Value as": "text", "Partition": "1"}, preview="is sent without a schema")
     editor.go("records", name=topic)
     editor.shows("1 of 2 values has no schema: partition 1, offset ")
     expect(editor.main.locator(".no-schema")).to_be_visible()
@@ -157,9 +157,9 @@ def test_dead_letters_are_listed_replayed_and_repaired(editor, cluster, topic: s
     produce(cluster.bootstrap, letters, [prefix(schema_id) + bytes([2 * n]) for n in (1, 2, 3)], headers=headers)
     editor.go("records", name=letters, partition=0, offset=1)
     editor.main.locator(".records summary").first.click()
-    editor.change(f"Replay to {topic}", {"Also if it was replayed before": True}, preview="--letter 0/1")
+    editor.change(f"Replay to {topic}", {"Even if already replayed": True}, preview="--letter 0/1")
     editor.main.locator(".records summary").first.click()
-    editor.change(f"Repair and send to {topic}", {"Value": '{"id": 20}'}, preview=f"--schema {schema_id}")
+    editor.change(f"Repair and produce to {topic}", {"Value": '{"id": 20}'}, preview=f"--schema {schema_id}")
     editor.go("dead-letters", name=letters)
     expect(editor.row("Dead letters", "Timeout").get_by_role("cell")).to_contain_text([topic, "3", "1"])
     editor.change(f"Replay Timeout from {topic}", {"At most": "1"})

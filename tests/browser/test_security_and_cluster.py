@@ -30,7 +30,7 @@ def test_acls_are_sentences_that_decide_what_a_user_may_do(editor, topic: str) -
     editor.go("topic", name=topic)
     editor.change(
         "Add ACL",
-        {"User": "bob", "consume a topic": True, "In the group": "billing"},
+        {"User": "bob", "consume a topic": True, "Consumer group": "billing"},
         preview="User:bob may consume in the group billing.",
     )
     sentence = f"User:bob may describe and read the topic {topic}."
@@ -39,7 +39,7 @@ def test_acls_are_sentences_that_decide_what_a_user_may_do(editor, topic: str) -
     editor.fill({"User": "bob", "Name": topic, "Operation": "read"})
     editor.press("Check")
     editor.shows(f"yes User:bob may read the topic {topic}.")
-    denial = {"User": "*", "not do something": True, "Name": "shop.", "All names that begin like this": True}
+    denial = {"User": "*", "not do something": True, "Name": "shop.", "Match as prefix": True}
     editor.change("Add ACL", {**denial, "read": True, "write": True})
     editor.shows("This ACL decides: Nobody may read any topic that begins with shop.")
     editor.change("Remove the ACL: Nobody may read or write to any topic that begins with shop..")
@@ -68,7 +68,7 @@ def test_a_quota_is_set_changed_and_undone(editor) -> None:
 
 def test_a_token_is_created_renewed_and_expired_and_its_secret_is_not_listed(editor, cluster, monitor: str) -> None:
     editor.go("security")
-    editor.preview("Create token", {"Longest life": "2d"})
+    editor.preview("Create token", {"Maximum lifetime": "2d"})
     editor.confirm(close=False)
     (token,) = json.loads(kcli("delegation-tokens", "--describe", "--output", "json", *cluster.options).stdout)[
         "tokens"
@@ -86,7 +86,7 @@ def test_a_brokers_setting_is_changed_and_shows_among_the_differences(editor) ->
     expect(editor.section("Log directories")).to_contain_text("node-1")
     editor.change("Change log.cleaner.backoff.ms", {"New value": "20s", "this broker": True}, preview="-> 20s")
     editor.go("brokers")
-    expect(editor.row("Settings that differ between brokers", "log.cleaner.backoff.ms")).to_contain_text(
+    expect(editor.row("Configs that differ between brokers", "log.cleaner.backoff.ms")).to_contain_text(
         "Broker 1: 20000"
     )
 
@@ -107,13 +107,13 @@ def test_a_feature_is_turned_off_and_on_again(editor) -> None:
 def test_a_move_shows_its_progress_and_is_stopped(editor, cluster, admin, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"%d" % n + bytes(100_000) for n in range(100)])
     editor.go("topic", name=topic)
-    editor.preview("Change replicas", {"Replicas of each partition": "2", "Limit for copying": "20kB"})
+    editor.preview("Change replicas", {"Replication factor": "2", "Replication throttle": "20kB"})
     editor.press("Change replicas")
     editor.press("Close")
     editor.go("cluster")
-    expect(editor.row("Moves", topic).first).to_contain_text("%")
-    editor.change("Stop moves", preview=f"{topic}-0 stays on ")
-    editor.shows("No partition is moving.")
+    expect(editor.row("Reassignments", topic).first).to_contain_text("%")
+    editor.change("Stop reassignments", preview=f"{topic}-0 stays on ")
+    editor.shows("No reassignments are in progress.")
     editor.go("changes")
     expect(editor.main.get_by_role("row").filter(has_text="reassign set-rf")).to_contain_text("Stopped")
     assert len(admin.describe_topics([topic])[0].partitions[0].replicas) == 1
@@ -126,7 +126,7 @@ def test_a_viewer_changes_nothing_and_an_editor_is_named_in_the_audit_log(browse
         with open_tab(browser, f"{url}#/topics", http_credentials={"username": "bob", "password": "look"}) as page:
             expect(page.get_by_role("banner")).to_contain_text("bob read-only")
             MonitorPage(page).press("Create topic")
-            expect(page.get_by_role("dialog")).to_contain_text("A viewer may not change anything.")
+            expect(page.get_by_role("dialog")).to_contain_text("The viewer role cannot make changes.")
             assert page.request.post(f"{url}api/run", data={"form": "create-topic", "topic": "bobs"}).status == 403
         with open_tab(browser, f"{url}#/topics", http_credentials={"username": "ann", "password": "touch"}) as page:
             expect(page.get_by_role("banner")).to_contain_text("ann")

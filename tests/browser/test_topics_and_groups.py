@@ -13,20 +13,20 @@ HOUR_MS = 3_600_000
 def test_a_refused_topic_can_be_corrected_in_its_form(editor) -> None:
     editor.go("topics")
     editor.press("Create topic")
-    editor.fill({"Name": "wide", "Replicas of each partition": "9"})
+    editor.fill({"Name": "wide", "Replication factor": "9"})
     editor.press("Preview")
     expect(editor.dialog).to_contain_text("Unable to replicate the partition 9 time(s)")
-    editor.fill({"Replicas of each partition": "2", "Cleanup": "keep the last record of each key"})
+    editor.fill({"Replication factor": "2", "Cleanup": "keep the last record of each key"})
     editor.change("Preview", preview="replication factor 2")
-    expect(editor.row("Settings", "What happens to old segments")).to_contain_text("this topic")
+    expect(editor.row("Configs", "What happens to old segments")).to_contain_text("this topic")
 
 
 def test_a_retention_needs_a_unit_and_is_previewed_in_words(editor, cluster) -> None:
     editor.go("topics")
     editor.press("Create topic")
-    editor.fill({"Name": "refunds", "Keep records for": "30"})
+    editor.fill({"Name": "refunds", "Retention": "30"})
     expect(editor.dialog).to_contain_text("Add a unit to 30: 30d")
-    dialog = editor.preview("Preview", {"Keep records for": "30d"})
+    dialog = editor.preview("Preview", {"Retention": "30d"})
     expect(dialog).to_contain_text("Records are deleted after 30d")
     expect(dialog).to_contain_text(f"Create refunds at {cluster.options[1].split(',')[0]}")
 
@@ -54,7 +54,7 @@ def test_a_deleted_topic_comes_back_with_its_settings(editor, cluster, topic: st
 
 def test_partitions_are_added(editor, topic: str) -> None:
     editor.go("topic", name=topic)
-    editor.change("Add partitions", {"Partitions in all": "5"}, preview="from 2 to 5 partitions")
+    editor.change("Add partitions", {"Total partitions": "5"}, preview="from 2 to 5 partitions")
     expect(editor.section("Partitions").get_by_role("rowheader")).to_have_count(5)
 
 
@@ -65,14 +65,14 @@ def test_a_shorter_retention_shows_what_it_deletes_and_can_be_reset(editor, clus
     expect(editor.dialog).to_contain_text("-> 1h")
     editor.confirm()
     editor.change("Reset retention.ms", preview="1h -> not set")
-    expect(editor.row("Settings", "The age at which a segment is deleted")).to_contain_text("7d (604800000)")
+    expect(editor.row("Configs", "The age at which a segment is deleted")).to_contain_text("7d (604800000)")
 
 
 def test_settings_are_copied_to_another_topic(editor, cluster, topic: str) -> None:
     source = create_topic(cluster.bootstrap, segment_ms="60000")
     editor.go("topic", name=source)
     editor.shows("1m (60000)")
-    editor.change("Copy settings", {"To the topic": topic}, preview="-> 1m")
+    editor.change("Copy configs", {"Target topic": topic}, preview="-> 1m")
     editor.go("topic", name=topic)
     editor.shows("1m (60000)")
 
@@ -131,10 +131,10 @@ def test_a_refresh_keeps_the_focus_and_a_link_keeps_the_page_and_the_time_range(
     editor.go("topic", name=topic)
     editor.press("Week")
     editor.press("Next")
-    editor.page.get_by_label("Filter settings").press("ArrowDown")
+    editor.page.get_by_label("Filter configs").press("ArrowDown")
     focused = editor.page.evaluate_handle("document.activeElement")
     editor.page.wait_for_function("time => looked.textContent !== time", arg=editor.page.inner_text("#looked"))
     assert focused.evaluate("control => control === document.activeElement && control.textContent") == "Change"
     editor.page.reload()
-    expect(editor.section("Settings").get_by_role("status")).to_contain_text("9\u201316 of")
+    expect(editor.section("Configs").get_by_role("status")).to_contain_text("9\u201316 of")
     expect(editor.main.get_by_role("button", name="Week")).to_have_attribute("aria-pressed", "true")

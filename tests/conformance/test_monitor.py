@@ -106,7 +106,7 @@ def admin(cluster: Cluster) -> Iterator[Admin]:
         ("group", TRAP, [SHOWN, "orders-0, orders-1", "kcli lag --group"]),
         ("brokers", "", ["down", "4.4-IV2"]),
         ("broker", "2", ["down", "Broker 2 does not answer."]),
-        ("cluster", "", ["No partition is moving", "active", "follower", "metadata.version"]),
+        ("cluster", "", ["No reassignments are in progress", "active", "follower", "metadata.version"]),
         ("security", "", ["No user has a SCRAM password.", "There are no quotas."]),
         ("alerts", "", ["kcli monitor --alerts alerts.yaml"]),
         ("topic", "order", ["There is no topic order. Did you mean orders?"]),
@@ -148,12 +148,12 @@ def test_a_record_is_found_and_copied(editor: MonitorPage) -> None:
 
 def test_a_topic_is_created_after_its_preview_and_that_is_undone(editor: MonitorPage, admin: Admin) -> None:
     editor.go("topics")
-    dialog = editor.preview("Create topic", {"Name": "payments", "Partitions": "4", "Keep records for": "2d"})
+    dialog = editor.preview("Create topic", {"Name": "payments", "Partitions": "4", "Retention": "2d"})
     expect(dialog).to_contain_text("--partitions 4 --config retention.ms=172800000 --bootstrap-server")
     expect(dialog).to_contain_text("Would create topic payments: 4 partitions")
     assert admin.describe_topics(["payments"]) == ()
     editor.confirm()
-    expect(editor.row("Settings", "2d (172800000)")).to_contain_text("default: 7d")
+    expect(editor.row("Configs", "2d (172800000)")).to_contain_text("default: 7d")
     editor.undo_last("delete payments, which has no records")
     expect(editor.main.get_by_role("row").filter(has_text="kcli topics undo")).to_contain_text("operator")
     until(lambda: admin.describe_topics(["payments"]) == (), WAIT_S, "the deletion")

@@ -91,7 +91,7 @@ def check_options(given: Given) -> None:
     "--resource-pattern-type",
     metavar="TYPE",
     default="LITERAL",
-    help="literal: exactly these names; prefixed: names that begin like this; to list and remove also any (both) and "
+    help="literal: exact names; prefixed: name prefixes. To list and remove, also any (both) and "
     "match (all that apply to the name). Default: literal.",
 )
 @click.option(
@@ -101,10 +101,10 @@ def check_options(given: Given) -> None:
     default=["All"],
     help="Read, Write, ... Default: All, which is an operation of its own: --remove removes only ACLs for All.",
 )
-@click.option("--allow-principal", metavar="TYPE:NAME", multiple=True, help="Who is allowed, e.g. User:ann.")
-@click.option("--deny-principal", metavar="TYPE:NAME", multiple=True, help="Who is denied.")
-@click.option("--allow-host", metavar="ADDRESS", multiple=True, help="From which address. Default: any.")
-@click.option("--deny-host", metavar="ADDRESS", multiple=True, help="From which address. Default: any.")
+@click.option("--allow-principal", metavar="TYPE:NAME", multiple=True, help="The principal to allow, e.g. User:ann.")
+@click.option("--deny-principal", metavar="TYPE:NAME", multiple=True, help="The principal to deny.")
+@click.option("--allow-host", metavar="ADDRESS", multiple=True, help="The client's IP address or range. Default: any.")
+@click.option("--deny-host", metavar="ADDRESS", multiple=True, help="The client's IP address or range. Default: any.")
 @click.option(
     "--principal",
     cls=options.OptionalValue,
@@ -113,17 +113,19 @@ def check_options(given: Given) -> None:
     multiple=True,
     help="With --list: only ACLs for these principals.",
 )
-@click.option("--producer", is_flag=True, help="All rights that a producer needs for its topics and transactional ids.")
+@click.option(
+    "--producer", is_flag=True, help="All permissions that a producer needs for its topics and transactional ids."
+)
 @click.option("--idempotent", is_flag=True, help="With --producer: for clusters before Kafka 2.8.")
-@click.option("--consumer", is_flag=True, help="All rights that a consumer needs for its topics and groups.")
-@click.option("--force", is_flag=True, help="Do not ask before ACLs are removed.")
+@click.option("--consumer", is_flag=True, help="All permissions that a consumer needs for its topics and groups.")
+@click.option("--force", is_flag=True, help="Remove ACLs without a confirmation prompt.")
 @options.yes
 @options.dry_run
 @options.connection(controllers=True)
 @options.output
 @options.gathered(resources=plan.ResourceOptions, access=plan.EntryOptions, request=AclsRequest)
 def command(admin: Admin, controllers: bool, request: AclsRequest) -> Report:
-    """List, add, remove ACLs: who may do what with topics, groups and the cluster."""
+    """List, add or remove ACLs, which grant or deny permissions on topics, groups and the cluster."""
     if request.list_:
         return _list(admin, request)
     if request.add:

@@ -113,7 +113,7 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
     if dry_run:
         return Report(render.outlook("removed", plan.by_pattern(removed)), data)
     if prompts.was_answered() and _matching(removals, {key: admin.describe_acls(key) for key in existing}) != removed:
-        raise confirmation.changed_meanwhile("Somebody else has changed these ACLs")
+        raise confirmation.changed_meanwhile("Another client changed these ACLs")
     change = Change(Acls(admin), dict.fromkeys(removed, True), dict.fromkeys(removed, False), "remove")
     raise_first_error(carry_out(change))
     return Report("", data)
@@ -132,14 +132,14 @@ def _data(change: ChangeEntry) -> Document:
     return journal.entry_data(change._replace(new=None) if change.what == "remove" else change)
 
 
-history = change_history.history_command(JOURNAL, "List the ACLs that were added and removed from here.", _line, _data)
+history = change_history.history_command(JOURNAL, "List the ACL changes made from this machine.", _line, _data)
 
 
 @change_history.undo_command(JOURNAL)
 @options.connection
 @options.output
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
-    """Add what a change removed, and remove what it added: by default the last one, if it is still in effect."""
+    """Revert an ACL change. The default is the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "added": [], "existing": [], "removed": []})

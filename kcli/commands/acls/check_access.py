@@ -29,20 +29,20 @@ NOT_ALLOWED = 2
 @click.option("--delegation-token", multiple=True, metavar="ID", help="On a delegation token.")
 @click.option("--user-principal", multiple=True, metavar="TYPE:NAME", help="On a user's tokens.")
 @click.option("--cluster", is_flag=True, help="On the cluster itself.")
-@click.option("--host", metavar="ADDRESS", default=EVERY, help="From this address. Default: any.")
+@click.option("--host", metavar="ADDRESS", default=EVERY, help="The client's IP address. Default: any.")
 @options.connection
 @options.output
 @options.gathered(resources=plan.ResourceOptions)
 def check(
     admin: Admin, principal: str, operation: tuple[str, ...], host: str, resources: plan.ResourceOptions
 ) -> Report:
-    """Show whether a principal is allowed to do something, and which ACL decides.
+    """Check whether a principal has a permission, and show the ACL that grants or denies it.
 
-    The exit code is 2 if it is denied or unknown: brokers do not report their super users.
+    The exit code is 2 if it is denied or the result is unknown. Brokers do not report their super users.
     """
     patterns = plan.patterns(resources)
     if not patterns:
-        raise Usage("Name a resource, e.g. --topic or --group")
+        raise Usage("Specify a resource, e.g. --topic or --group")
     parsed_principal, verdicts = parse_principal(principal), []
     settings = authorizer.settings(admin)
     for pattern in patterns:
@@ -64,9 +64,7 @@ def check(
 def _address(host: str) -> str:
     """The host as brokers write it. A name is refused, because brokers compare only addresses."""
     if host != EVERY and address(host) is None:
-        raise Usage(
-            f"--host {host}: this is not an address", "Brokers compare the addresses of clients, not their names."
-        )
+        raise Usage(f"--host {host}: this is not an IP address", "ACLs match client IP addresses, not host names.")
     return address(host) or host
 
 

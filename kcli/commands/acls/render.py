@@ -106,8 +106,8 @@ def _typed(operation: str) -> str:
 def first(pattern: ResourcePattern) -> str:
     """The warning before a resource gets its first ACL."""
     return (
-        f"{pattern.kind} {pattern.name} has no ACL yet. If {ALLOW_IF_NO_ACL} is true here, everybody may use it; after "
-        "this, only those whom an ACL allows it."
+        f"{pattern.kind} {pattern.name} has no ACL yet. If {ALLOW_IF_NO_ACL} is true, all users have access now. "
+        "After this change, every user needs an ACL for it."
     )
 
 
@@ -129,12 +129,12 @@ def literal_star(pattern: ResourcePattern) -> str:
     """The warning for a star that is no wildcard, with the options for all names that begin alike."""
     start = pattern.name.rstrip("*")
     if not start:
-        return "With --resource-pattern-type prefixed, * means names that begin with a star. For all, leave that out."
+        return "With --resource-pattern-type prefixed, * matches only names that start with *. Omit it to match all."
     problem = f"{pattern.name} is used literally: a * means 'any' only if it is the whole name."
     if "*" in start:
         return problem
     option = pattern.kind.lower().replace("_", "-")
-    return f"{problem} For all that begin with {start}: --{option} {start} --resource-pattern-type prefixed"
+    return f"{problem} For all names that start with {start}: --{option} {start} --resource-pattern-type prefixed"
 
 
 def outlook(action: str, entries: Entries) -> str:

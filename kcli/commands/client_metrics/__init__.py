@@ -57,8 +57,8 @@ def check_options(given: Given) -> None:
 @click.option("--name", metavar="NAME", help="The subscription.")
 @click.option("--generate-name", is_flag=True, help="With --alter: generate a new name.")
 @click.option("--interval", metavar="MS", help="How often clients send metrics; empty: every 5 minutes.")
-@click.option("--match", metavar="KEY=REGEX,...", help="Which clients, e.g. client_id=shop-.*; empty: all.")
-@click.option("--metrics", metavar="PREFIX,...", help="Prefixes of the metrics' names; empty: none.")
+@click.option("--match", metavar="KEY=REGEX,...", help="The clients to match, e.g. client_id=shop-.*; empty: all.")
+@click.option("--metrics", metavar="PREFIX,...", help="Metric name prefixes; empty: none.")
 @options.dry_run
 @options.connection
 @options.output
@@ -76,7 +76,7 @@ def command(
     list_: bool,
     received: bool,
 ) -> Report:
-    """Choose which metrics clients send to the brokers, by subscriptions with names (KIP-714)."""
+    """Manage the subscriptions that select which metrics clients push to the brokers (KIP-714)."""
     if received:
         return _received(admin, metrics)
     plan.check(name, alter=alter, delete=delete, generated=generate_name, interval=interval)

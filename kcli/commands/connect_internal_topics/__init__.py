@@ -26,22 +26,24 @@ TIMED_OUT = (
     "Timed out while checking for or creating topic(s) '{}'. This could indicate a connectivity issue, unavailable "
     "topic partitions, or if this is your first use of the topic it may have taken too long to create."
 )
-FEWER_REPLICAS = "Lower the three *.storage.replication.factor settings in the file; -1 is the brokers' default."
+FEWER_REPLICAS = "Lower the three *.storage.replication.factor configs in the file; -1 is the brokers' default."
 
 
 @click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES)
 def command() -> None:
-    """Create the topics in which a cluster of Kafka Connect stores its offsets, configurations and status."""
+    """Create the internal topics in which Kafka Connect stores offsets, configs and status."""
 
 
 @command.command(examples=EXAMPLES)
-@click.option("--worker-config", metavar="FILE", help="A worker's properties: the brokers, the login, the topics.")
+@click.option(
+    "--worker-config", metavar="FILE", help="The worker properties, with the brokers, credentials and topics."
+)
 @options.dry_run
 @options.output
 def create(worker_config: str | None, dry_run: bool) -> Report:
-    """Create the three topics of a worker's settings. Topics that exist are not changed.
+    """Create the three topics specified in a worker config. Existing topics are not changed.
 
-    The exit code is 2 if the file or a setting of a topic is missing or wrong, and 3 if the topics cannot be created.
+    The exit code is 2 if the file or a topic config is missing or invalid, and 3 if the topics cannot be created.
     """
     if worker_config is None or not worker_config.strip():
         raise Usage("--worker-config must be specified and non-blank")

@@ -30,8 +30,8 @@ EXAMPLES = """
 """
 ACTIONS = {
     "create": "Create a token.",
-    "renew": "Extend the life of a token.",
-    "expire": "Shorten the life of a token.",
+    "renew": "Renew a token.",
+    "expire": "Expire a token, now or later.",
     "describe": "Describe tokens.",
 }
 NOTHING_CHANGED = "Nothing was changed.\n"
@@ -88,22 +88,30 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
     metavar="MS",
     help="With --create: the maximum lifetime; -1: the brokers' limit.",
 )
-@_principals("--renewer-principal", "With --create: who may renew the token")
+@_principals("--renewer-principal", "With --create: a principal that may renew the token")
 @_principals("--owner-principal", "The owner")
-@click.option("--hmac", metavar="TEXT", help="With --renew, --expire: the secret of the token.")
+@click.option("--hmac", metavar="TEXT", help="With --renew, --expire: the token's HMAC.")
 @click.option("--token-id", metavar="ID", help="Instead of --hmac: the id of a token that this user may describe.")
 @click.option(
-    "--renew-time-period", type=options.LONG, metavar="MS", help="With --renew: from now on; -1: the brokers' period."
+    "--renew-time-period",
+    type=options.LONG,
+    metavar="MS",
+    help="With --renew: the time until expiry; -1: the brokers' default.",
 )
-@click.option("--expiry-time-period", type=options.LONG, metavar="MS", help="With --expire: from now on; -1: at once.")
+@click.option(
+    "--expiry-time-period",
+    type=options.LONG,
+    metavar="MS",
+    help="With --expire: the time until expiry; -1: immediately.",
+)
 @options.dry_run
 @options.connection
 @options.output
 @options.gathered(request=TokensRequest)
 def command(admin: Admin, action: str, request: TokensRequest) -> Report:
-    """Create, renew, expire, describe delegation tokens, which are temporary passwords.
+    """Create, renew, expire or describe delegation tokens, which are temporary credentials.
 
-    Brokers give them only to authenticated clients.
+    Brokers issue them only to authenticated clients.
     """
     owners = [parse_principal(text) for text in request.owner_principal if text]
     if action == "create":

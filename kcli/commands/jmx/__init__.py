@@ -32,9 +32,9 @@ def check_options(given: Given) -> None:
     """Refuse options that a metrics.listener cannot honour, and a second address."""
     given.forbid("jmx-url", "node", "bootstrap-server")
     if "true" in given.values("jmx-ssl-enable"):
-        raise Usage("A metrics.listener has no TLS", "Let it listen on localhost, behind a proxy.")
+        raise Usage("A metrics.listener has no TLS", "Bind it to localhost, behind a TLS proxy.")
     if given.has("jmx-auth-prop"):
-        raise Usage("A metrics.listener has no authentication", "Leave out --jmx-auth-prop.")
+        raise Usage("A metrics.listener has no authentication", "Omit --jmx-auth-prop.")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
@@ -53,7 +53,7 @@ def check_options(given: Given) -> None:
     bare="true",
     type=click.Choice(["true", "false"]),
     default="false",
-    help="Print the metrics once, and end.",
+    help="Print the metrics once and exit.",
 )
 @click.option(
     "--reporting-interval",
@@ -73,9 +73,11 @@ def check_options(given: Given) -> None:
     bare="true",
     type=click.Choice(["true", "false"]),
     default="false",
-    help="Refused: a metrics.listener has no TLS.",
+    help="Not supported: a metrics.listener has no TLS.",
 )
-@click.option("--jmx-auth-prop", metavar="USER=PASSWORD", help="Refused: a metrics.listener has no authentication.")
+@click.option(
+    "--jmx-auth-prop", metavar="USER=PASSWORD", help="Not supported: a metrics.listener has no authentication."
+)
 @options.connection(opened=False)
 def command(
     connection: Connection,
@@ -93,7 +95,7 @@ def command(
 ) -> int:
     """Print the metrics of a node under Apache Kafka's names.
 
-    Only Java programs can read the metrics of Apache Kafka's own nodes.
+    This works only with kcli's nodes, because reading Apache Kafka's JMX metrics requires a JVM.
     """
     address = _find_address(connection, node) if jmx_url is None else plan.parse_jmx_url(jmx_url)
     names = object_name or (ALL_BEANS,)

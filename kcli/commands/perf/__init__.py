@@ -18,7 +18,7 @@ EXAMPLES = """
 
 @click.group(cls=options.ToolGroup, examples=EXAMPLES)
 def command() -> None:
-    """Find the highest rate; compare, merge and plot runs; sweep settings; write and read at once."""
+    """Find the maximum throughput, tune producer configs, and compare, merge or plot benchmark runs."""
 
 
 for _subcommand in (

@@ -51,9 +51,9 @@ def compare(first: str, second: str) -> Report:
 
 @click.command(cls=options.Tool, examples="kcli perf plot run1.json\nkcli perf plot run1.json --png run1.png")
 @click.argument("file", metavar="FILE")
-@click.option("--png", metavar="FILE", help="Write the plot to this file. This needs the library matplotlib.")
+@click.option("--png", metavar="FILE", help="Save the plot to this file. Requires matplotlib.")
 def plot(file: str, png: str | None) -> None:
-    """Plot the rate of a run over time, and its latencies, or the curve of a search: on the terminal, or as a PNG."""
+    """Plot a run's throughput and latency, or the curve of a search, on the terminal or as a PNG."""
     run = load_result(file)
     if run["tool"] == MAX_TOOL:
         if png is None:

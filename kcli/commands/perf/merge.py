@@ -19,12 +19,12 @@ EXAMPLES = """
 @click.argument("files", metavar="FILE...", nargs=-1)
 @options.output
 def merge(files: tuple[str, ...]) -> Report:
-    """Join runs that several machines made at the same time, and print one result as JSON.
+    """Merge concurrent runs from several machines into one JSON result.
 
-    The files are results of producer-perf-test or of consumer-perf-test. The clocks of the machines have to agree.
+    The files are results of producer-perf-test or consumer-perf-test. The machines' clocks must be synchronized.
     """
     if len(files) < 2:
-        raise Usage("Name at least two files with results.")
+        raise Usage("Specify at least two result files.")
     result = merging.merge_runs([(path, load_result(path)) for path in files])
     text = orjson.dumps(result, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE).decode()
     return Report(text, result, advice=merging.summary(result))

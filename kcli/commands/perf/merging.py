@@ -116,7 +116,7 @@ def _check_mergeable(runs: Sequence[NamedResult]) -> None:
             )
         if first.get("measured", "count") != second.get("measured", "count"):
             raise Setup(
-                f"One of {first_name} and {second_name} created each record, and the other only counted them",
+                f"One of {first_name} and {second_name} decoded the records, and the other only counted them",
                 "Repeat the runs with --count-only in all of them, or in none.",
             )
 
@@ -129,7 +129,7 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
             started_ms = _started_ms(name, result) + round(row["start_ms"])
             run = _SingleRun(name, row["file"], started_ms, row["elapsed_ms"], row["records"], row["bytes"])
             if former := by_identity.get(run.identity):
-                raise Setup(f"{former.source} and {name} hold the same run", "Name each run once.")
+                raise Setup(f"{former.source} and {name} hold the same run", "Specify each run only once.")
             by_identity[run.identity] = run
     return [*by_identity.values()]
 
@@ -249,8 +249,8 @@ def _cautions(runs: Sequence[NamedResult], merged: Result, overlap: Result | Non
     cautions = []
     if overlap is None:
         cautions.append(
-            "The runs did not overlap, or the clocks of their machines differ: the rate is not one that the cluster "
-            "has taken from all of them together."
+            "The runs did not overlap, or the clocks of their machines differ: the cluster did not handle this "
+            "combined throughput."
         )
     elif overlap["elapsed_ms"] < MIN_OVERLAP * merged["elapsed_ms"]:
         cautions.append(

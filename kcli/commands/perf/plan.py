@@ -146,18 +146,18 @@ def _machine_cautions(first: Mapping[str, Any], second: Mapping[str, Any]) -> li
     speeds = [run["machine"]["crc32c_gb_per_s"] for run in (first, second)]
     if min(speeds) * (1 + MAX_SPEED_DIFFERENCE) < max(speeds):
         cautions.append(
-            f"The machines differ: CRC-32C ran at {speeds[0]:.1f} and {speeds[1]:.1f} GB/s. Divide by that."
+            f"The machines differ: CRC-32C ran at {speeds[0]:.1f} and {speeds[1]:.1f} GB/s. Allow for that."
         )
     loads = [run["machine"]["load"] / run["machine"]["cpus"] for run in (first, second)]
     if max(loads) > 1:
-        cautions.append("A machine was overloaded: its load was higher than its number of processors.")
+        cautions.append("A machine was overloaded: its load was higher than its number of CPUs.")
     return cautions
 
 
 def _cautions(first: Mapping[str, Any], second: Mapping[str, Any], noises: Sequence[float | None]) -> list[str]:
     cautions = _machine_cautions(first, second)
     if first.get("measured", "count") != second.get("measured", "count"):  # older results have only been counted
-        cautions.append("One run created each record, the other one only counted them: their rates are not comparable.")
+        cautions.append("One run decoded the records and the other only counted them, so they are not comparable.")
     if None in noises:
         cautions.append("Longer runs, or a shorter --reporting-interval, would show how much is noise.")
     for name, run in (("first", first), ("second", second)):

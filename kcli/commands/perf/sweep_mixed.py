@@ -37,7 +37,7 @@ def _parse_list(text: str, option: str, choices: tuple[str, ...] = ()) -> list[s
     items = [item for item in (part.strip() for part in text.split(",")) if item]
     invalid = [item for item in items if choices and item not in choices]
     if not items or invalid:
-        allowed = ", ".join(choices) or "a list with commas"
+        allowed = ", ".join(choices) or "a comma-separated list"
         raise Usage(f"--{option}: '{invalid[0] if invalid else text}' is not valid. It takes {allowed}.")
     return items
 
@@ -75,12 +75,12 @@ def _create_topic(connection: Connection) -> str:
     examples="kcli perf sweep --batch-sizes 16384,900000 --acks 1,all --compressions none,zstd",
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help=TOPIC_HELP)
-@click.option("--num-records", type=LONG, metavar="N", help=f"The records of each run. Default: {RECORDS}.")
-@limit_options.limits("the latencies of a run", "each run")
+@click.option("--num-records", type=LONG, metavar="N", help=f"The number of records per run. Default: {RECORDS}.")
+@limit_options.limits("any run's latency", "each run")
 @click.option("--record-size", type=INT, default=RECORD_BYTES, metavar="BYTES", help=f"Default: {RECORD_BYTES}.")
 @click.option("--batch-sizes", default="16384,131072,900000", metavar="N,...", help="Default: 16384,131072,900000.")
 @click.option("--acks", default="1,all", metavar="ACKS,...", help="Default: 1,all.")
-@click.option("--compressions", default="none", metavar="CODEC,...", help=f"Of {', '.join(CODECS)}. Default: none.")
+@click.option("--compressions", default="none", metavar="CODEC,...", help=f"Any of {', '.join(CODECS)}. Default: none.")
 @options.connection(opened=False)
 @options.output
 @options.gathered(limits=Limits)
@@ -105,7 +105,7 @@ def sweep(
         )
     )
     if len(combinations) > MAX_RUNS:
-        raise Usage(f"These are {len(combinations)} runs; the most is {MAX_RUNS}.")
+        raise Usage(f"These are {len(combinations)} runs; the maximum is {MAX_RUNS}.")
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
     guard.approve_change(connection)
     runs, is_compressed = len(combinations), any(codec != "none" for codec, _, _ in combinations)
@@ -169,7 +169,7 @@ def sweep(
 @click.command(cls=options.Tool, examples="kcli perf mixed --num-records 100000 --throughput 20000")
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help=TOPIC_HELP)
 @click.option("--num-records", type=LONG, metavar="N", help=f"Default: {RECORDS}.")
-@limit_options.limits("the latencies from end to end")
+@limit_options.limits("the end-to-end latency")
 @click.option("--record-size", type=INT, default=RECORD_BYTES, metavar="BYTES", help=f"Default: {RECORD_BYTES}.")
 @click.option("--throughput", type=float, default=10_000.0, metavar="N", help="Records per second. Default: 10000.")
 @click.option("--reporting-interval", type=LONG, default=INTERVAL_MS, metavar="MS", help="Default: 5000.")
@@ -185,7 +185,7 @@ def mixed(
     throughput: float,
     reporting_interval: int,
 ) -> Report:
-    """Write and read at the same time, and measure the latency from end to end."""
+    """Produce and consume at the same time, and measure the end-to-end latency."""
     records = limits.record_count(num_records, RECORDS)
     _check_numbers({"num-records": records, "record-size": record_size, "reporting-interval": reporting_interval})
     if not throughput or not isfinite(throughput):

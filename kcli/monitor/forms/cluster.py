@@ -40,7 +40,7 @@ def _balance(fields: Fields) -> FormCommand:
 def _set_replicas(fields: Fields) -> FormCommand:
     replicas = text(fields, "replicas")
     if not replicas.isdecimal():
-        raise Usage("Enter the new number of replicas")
+        raise Usage("Enter the new replication factor")
     topic = option("--topic", topic_name(fields).replace(".", r"\."))
     return _reassignment(("set-rf", replicas, *topic), fields)
 
@@ -54,7 +54,7 @@ def throttled(command: FormCommand, fields: Fields) -> FormCommand:
     rate = text(fields, "throttle")
     if not rate:
         return command
-    meaning = (f"Copying is limited to {rate_text(byte_count(rate))}.",)
+    meaning = (f"Replication is throttled to {rate_text(byte_count(rate))}.",)
     return command._replace(words=(*command.words, *option("--throttle", rate)), meaning=meaning)
 
 

@@ -8,7 +8,7 @@ def letter_options(fields: Fields) -> Words:
     """The options that choose letters, for their summary and for a replay."""
     partition, offset = number(fields, "partition"), number(fields, "offset")
     if bool(partition) != bool(offset):
-        raise Usage("A single letter is chosen by its partition and its offset")
+        raise Usage("Specify both a partition and an offset to select a single record")
     return (
         *option("--topic", topic_name(fields)),
         *option("--letter", offset and f"{partition}/{offset}"),

@@ -32,8 +32,8 @@ def _target(fields: Fields) -> Words:
         case "offset":
             return option("--to-offset", number(fields, "offset", "Enter an offset"))
         case "shift":
-            return option("--shift-by", number(fields, "shift", "Enter a number of records; -100 reads 100 again"))
-    raise Usage("Choose where the group continues. At the end, it skips the records that it has not read")
+            return option("--shift-by", number(fields, "shift", "Enter a number of records; -100 rewinds by 100"))
+    raise Usage("Choose where to reset the offsets to. The latest offset skips all unconsumed records")
 
 
 def _scope(fields: Fields) -> Words:

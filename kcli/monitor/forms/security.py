@@ -40,7 +40,7 @@ BROKERS_LIMIT = "-1"  # as a period of a token
 def _set_password(fields: Fields) -> FormCommand:
     user = text(fields, "user", "Enter the name of the user")
     words = ("configs", "--alter", *option("--user", user), "--add-config")
-    question = f"Set the password of {user}? A former one cannot be restored."
+    question = f"Set the password of {user}? The previous password cannot be restored."
     command = previewed((*words, f"{_mechanism(fields)}=[password={SECRET_FILE}]"), question, can_undo=False)
     return command._replace(secret=fields.get("password", ""))
 
@@ -136,7 +136,7 @@ def access_question(fields: Fields) -> AccessQuestion:
     host = text(fields, "host")
     address = principals.address(host) if host else EVERY
     if address is None:
-        raise Usage(f"'{host}' is not an address: brokers compare the addresses of clients, not their names")
+        raise Usage(f"'{host}' is not an IP address: ACLs do not match host names")
     return AccessQuestion(principal, address, operation, kind, name)
 
 
@@ -149,7 +149,7 @@ def _quota(fields: Fields) -> FormCommand:
         )
     )
     if not entity:
-        raise Usage(f"Enter a user, a client id or an address; {DEFAULT} stands for all without a quota of their own")
+        raise Usage(f"Enter a user, a client id or an address; {DEFAULT} sets the default quota")
     if fields.get("setting", "") not in CLIENT_QUOTAS | IP_QUOTAS:
         raise Usage("Choose a quota")
     return alter_setting(entity, fields)
@@ -173,7 +173,7 @@ def _renew_token(fields: Fields) -> FormCommand:
 
 def _expire_token(fields: Fields) -> FormCommand:
     words = ("delegation-tokens", "--expire", *_token(fields), "--expiry-time-period=-1")
-    return previewed(words, "End the token now? It cannot be restored.")
+    return previewed(words, "Expire the token now? It cannot be restored.")
 
 
 def _token(fields: Fields) -> Words:

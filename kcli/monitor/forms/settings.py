@@ -48,9 +48,9 @@ def setting_meaning(name: str, value: str) -> Words:
 
 
 def setting_name(fields: Fields) -> str:
-    name = text(fields, "setting", "Choose a setting")
+    name = text(fields, "setting", "Choose a config")
     if not NAME.fullmatch(name):
-        raise Usage(f"'{name}' is not the name of a setting")
+        raise Usage(f"'{name}' is not a config name")
     return name
 
 
@@ -90,8 +90,8 @@ def _broker(fields: Fields) -> str:
 def _copy_settings(fields: Fields) -> FormCommand:
     topics = topic_name(fields), topic_name(fields, "to")
     if any(topic.startswith("-") for topic in topics):
-        raise Usage("Settings cannot be copied from or to a topic whose name begins with '-'")
-    return previewed(("configs", "copy", *topics), f"Change the settings of {topics[1]}?", confirmed=("--yes",))
+        raise Usage("Configs cannot be copied from or to a topic whose name begins with '-'")
+    return previewed(("configs", "copy", *topics), f"Change the configs of {topics[1]}?", confirmed=("--yes",))
 
 
 FORMS = {

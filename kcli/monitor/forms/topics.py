@@ -99,7 +99,7 @@ def _producer(topic: str, record: JsonValue, schemas: Mapping[str, tuple[str, st
         words += (SCHEMA_OPTIONS[part], schema, *option(f"--{part}-type", message_type or ""))
     return FormCommand(
         words,
-        f"Send this record to {topic}? It cannot be taken back.",
+        f"Produce this record to {topic}? This cannot be undone.",
         confirmed=("--print-offsets",),
         stdin=exact_json.dumps(record).decode(),
         sends=OutgoingRecord(topic, schemas),

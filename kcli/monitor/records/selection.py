@@ -67,13 +67,13 @@ def selection_of(fields: Fields) -> Selection:
     """The selection of the page's form. From an offset, records are read forwards. Raises Usage."""
     partition, offset = number(fields, "partition"), number(fields, "offset")
     if "-" in partition + offset:
-        raise Usage("Partitions and offsets are not negative")
+        raise Usage("Partitions and offsets must not be negative")
     if offset and not partition:
         raise Usage("An offset needs a partition")
     if offset and text(fields, "since"):
-        raise Usage("Enter either an offset or a time to begin at")
+        raise Usage("Enter either a start offset or a start time")
     orders = {"": NEWEST, NEWEST: NEWEST, OLDEST: OLDEST, LIVE: LIVE}
-    order = choice(fields, "order", orders, "The order is newest, oldest or live")
+    order = choice(fields, "order", orders, "The order must be newest, oldest or live")
     if order == LIVE and (offset or text(fields, "since") or text(fields, "until")):
         raise Usage("Live shows the records that arrive from now on", "Leave the times and the offset empty.")
     return Selection(

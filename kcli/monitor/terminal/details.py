@@ -56,7 +56,7 @@ def record(row: Row, window: Window) -> list[str]:
     if row["headers"]:
         lines += ["", "HEADERS", *(f"{header['name']}: {_text(header)}" for header in row["headers"])]
     if row["json"] is None:
-        lines += ["", "This is the beginning of a large record. To see all of it:", row["line"]]
+        lines += ["", "This record is truncated. To see all of it:", row["line"]]
     width = window.columns
     return [line[start : start + width] for line in map(printable, lines) for start in range(0, len(line) or 1, width)]
 

@@ -43,7 +43,7 @@ def brokers(state: ClusterState) -> list[str]:
         )
         for row in sorted(json_output.brokers(state), key=lambda row: row["alive"])
     ]
-    return _table(("BROKER", "STATE", "LEADS", "REPLICAS", "OUT OF SYNC", "LOGS", "IN/S", "OUT/S"), rows)
+    return _table(("BROKER", "STATE", "LEADERS", "REPLICAS", "OUT OF SYNC", "LOGS", "IN/S", "OUT/S"), rows)
 
 
 def topics(state: ClusterState, names: Sequence[str], window: Window) -> list[str]:

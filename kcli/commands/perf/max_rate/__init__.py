@@ -86,42 +86,42 @@ def check_options(given: Given) -> None:
 
 
 @click.command("max", cls=options.Tool, check=check_options, examples=EXAMPLES)
-@LATENCY.option("--p99", "--max-p99", default="50ms", help="The limit for the 99th percentile. Default: 50ms.")
+@LATENCY.option("--p99", "--max-p99", default="50ms", help="The limit for the p99 latency. Default: 50ms.")
 @click.option(
     "--groups",
     type=INT,
     metavar="N",
     default=0,
-    help="Read all records N times; a growing lag fails a step. Default: 0.",
+    help="Consume all records N times; growing lag fails a step. Default: 0.",
 )
-@LATENCY.option("--end-to-end-p99", help="With --groups: the limit for the 99th percentile until a record is read.")
+@LATENCY.option("--end-to-end-p99", help="With --groups: the limit for the p99 end-to-end latency.")
 @click.option("--record-size", type=INT, metavar="BYTES", default=RECORD_BYTES, help=f"Default: {RECORD_BYTES}.")
 @record_options.payload_file
 @record_options.keys_and_headers
 @record_options.key_range
 @record_options.transactions
 @click.option("--partitions", type=INT, metavar="N", help=f"Default: {PARTITIONS_PER_BROKER} for each broker.")
-@click.option("--replication-factor", type=INT, metavar="N", help="Default: that of the brokers.")
+@click.option("--replication-factor", type=INT, metavar="N", help="Default: the brokers' default.")
 @click.option(
     "--topic",
     metavar="TOPIC",
     shell_complete=options.topic_names,
-    help="Write to this topic, and leave the records there. Default: a new topic, which is deleted.",
+    help="Produce to this topic and keep the records. Default: a temporary topic.",
 )
-@click.option("--producers", type=INT, metavar="N", help="The number of processes that write. Default: as needed.")
-@DURATION.option("--duration", default="30s", help="How long the result is confirmed. Default: 30s.")
-@DURATION.option("--step-duration", default="4s", help="How long each other rate is measured. Default: 4s.")
-@RATE.option("--max-rate", help=f"Try no higher rate: {RATE_HELP}.")
+@click.option("--producers", type=INT, metavar="N", help="The number of producer processes. Default: as needed.")
+@DURATION.option("--duration", default="30s", help="The length of the step that confirms the result. Default: 30s.")
+@DURATION.option("--step-duration", default="4s", help="The length of the other steps. Default: 4s.")
+@RATE.option("--max-rate", help=f"The highest throughput to try: {RATE_HELP}.")
 @limit_options.min_rate
-@click.option("--png", metavar="FILE", help="Also draw the curve into this file. This needs the library matplotlib.")
+@click.option("--png", metavar="FILE", help="Also save the curve to this file. Requires matplotlib.")
 @options.connection(opened=False, defaults={"client.id": CLIENT_ID})
 @options.output
 @options.gathered(request=MaxRequest)
 def command(connection: Connection, request: MaxRequest) -> Report:
-    """Find the highest rate that keeps a latency, and say what limits it.
+    """Find the maximum throughput within a latency limit, and report the bottleneck.
 
-    This loads the cluster up to its limit for a few minutes. A latency counts from the time at which a record was due
-    until its acknowledgement. The exit code is 2 if no rate meets the limit.
+    This loads the cluster to its limit for a few minutes. Latency is measured from a record's scheduled send time to
+    its acknowledgement. The exit code is 2 if no throughput meets the limit.
     """
     _check_values(request)
     values = _values(connection, request)
@@ -169,11 +169,11 @@ def _check_values(request: MaxRequest) -> None:
         ("producers", 1, request.producers, MAX_PRODUCERS),
     ):
         if number is not None and not low <= number <= high:
-            raise Usage(f"--{name} is a number from {low} to {high}.")
+            raise Usage(f"--{name} must be a number from {low} to {high}.")
     if not request.p99:
         raise Usage("--p99 should be greater than zero.")
     if request.topic == "":
-        raise Usage("--topic names no topic.")
+        raise Usage("--topic must not be empty.")
     if request.transaction_duration_ms is not None and request.transaction_duration_ms <= 0:
         raise Usage("--transaction-duration-ms should be greater than zero.")
     if request.end_to_end_p99 == 0:
@@ -224,8 +224,8 @@ def _confirm_loss(topic: SearchTopic) -> None:
     """Ask before a search pushes records out of the user's topic. Raises Failure."""
     if topic.would_lose_records():
         confirmation.require_confirmation(
-            [f"Topic {topic.name} has retention.bytes, so new records can push out those that it holds."],
-            "Write to it anyway?",
+            [f"Topic {topic.name} has retention.bytes, so new records can cause existing ones to be deleted."],
+            "Produce to it anyway?",
             yes=click.get_current_context().meta[YES],
         )
 
@@ -250,11 +250,11 @@ def _goal(admin: Admin, request: MaxRequest, topic: SearchTopic, record_bytes: i
 
 def _introduction(request: MaxRequest, topic: SearchTopic, workload: Workload) -> list[str]:
     layout = f"{count_of(topic.partitions, 'partition')} and {count_of(topic.replication_factor, 'replica')}"
-    place = f"a temporary topic with {layout}" if topic.is_own else f"topic {topic.name}, and leaving the records there"
-    text = f"Searching for the highest rate with a 99th percentile of {format_amount(request.p99, 'ms')}, in {place}."
+    place = f"a temporary topic with {layout}" if topic.is_own else f"topic {topic.name}, where the records will remain"
+    text = f"Searching for the maximum throughput with a p99 latency of {format_amount(request.p99, 'ms')}, in {place}."
     if request.p99 <= workload.producer.linger_ms:
         linger = f"Records wait up to {workload.producer.linger_ms} ms for their batch"
-        return [text, f"{linger}. For so low a limit, add: --command-property linger.ms=0"]
+        return [text, f"{linger}. For such a low limit, add: --command-property linger.ms=0"]
     return [text]
 
 

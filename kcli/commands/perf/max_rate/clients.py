@@ -246,7 +246,7 @@ def _check_append_time(workload: Workload, topic: str) -> None:
     if workload.limits_end_to_end:
         raise Failure(
             f"Topic {topic} has message.timestamp.type=LogAppendTime, so the end-to-end latency is unknown",
-            "Specify a --topic with CreateTime, or leave out --end-to-end-p99.",
+            "Specify a --topic with CreateTime, or omit --end-to-end-p99.",
         )
 
 

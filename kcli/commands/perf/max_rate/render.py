@@ -123,20 +123,20 @@ def _cautions(search: Search) -> list[str]:
     plan = search.confirmed.plan
     if search.missed and plan.rate < STEADY_SHARE * (search.missed.plan.rate - 1):
         cautions.append(
-            "Longer runs missed rates that short steps had met. The highest rate may lie anywhere between this one and "
+            "Longer steps failed at rates that short steps had met. The maximum may be anywhere between this rate and "
             f"{_rate(search.missed.plan.rate)}."
         )
     first_plan, machine_busy = search.steps[0].plan, search.steps[0].measurement.evidence.machine_busy or 0
     if search.missed and search.missed.outcome is not Outcome.THROTTLED and machine_busy >= BUSY_MACHINE:
         cautions.append(
-            f"This machine's processors were {machine_busy:.0%} busy even at {_rate(first_plan.rate)}. Without other "
-            "programs on them, the rate may be higher, and its limit another one."
+            f"This machine's CPUs were {machine_busy:.0%} busy even at {_rate(first_plan.rate)}. Without other "
+            "load, the throughput may be higher and the bottleneck different."
         )
     if plan.measured_ms < goal.confirm_ms:
         cautions.append("The confirmation was shorter than --duration, so that it fit on the brokers' disks.")
     if plan.writing_ms < goal.quota_window_ms:
         window = format_duration(goal.quota_window_ms / 1000)
-        cautions.append(f"A quota may not have shown in so short a time: it allows a burst of up to {window}.")
+        cautions.append(f"The run was too short to detect a quota, which allows a burst of up to {window}.")
     return cautions
 
 

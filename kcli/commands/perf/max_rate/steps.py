@@ -31,7 +31,7 @@ class StepRunner:
         topic.make_room(size, lambda: self._line.show("Waiting for the brokers to free disk space"))
         rest_end_s = time.monotonic() + plan.rest_ms / 1000
         while (remaining_s := rest_end_s - time.monotonic()) > 0:
-            self._show("Resting until the quota has recovered", plan.rest_ms - remaining_s * 1000, plan.rest_ms)
+            self._show("Waiting for the quota to recover", plan.rest_ms - remaining_s * 1000, plan.rest_ms)
             time.sleep(min(remaining_s, processes.TICK_S))
         return processes.measure(
             self._workload,

@@ -74,7 +74,7 @@ class SearchTopic:
             return
         topics = [topic for topic in admin.describe_topics([name]) if topic.partitions]
         if not topics:
-            raise Failure(f"Topic {name} does not exist", "Leave out --topic to measure in a topic that kcli creates.")
+            raise Failure(f"Topic {name} does not exist", "Omit --topic to use a temporary topic.")
         self.partitions, self.replication_factor = len(topics[0].partitions), len(topics[0].partitions[0].replicas)
 
     def __enter__(self) -> Self:
@@ -185,7 +185,7 @@ class SearchTopic:
             self._template = self._template._replace(configs=SHORT_RETENTION)
             return self._request_creation()
         if result.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
-            result.advice = f"kcli may not create {self.name}. Name an existing topic with --topic."
+            result.advice = f"kcli may not create {self.name}. Specify an existing topic with --topic."
         raise result
 
     def _delete(self, admin: Admin) -> None:

@@ -12,12 +12,12 @@ const isOther = ({ may }) => may === "ALLOW" || may === "DENY";
 const hasName = (values) => isClient(values) || (isOther(values) && values.kind !== "CLUSTER");
 
 const inputs = (operations, { kind, name }) => [
-  { name: "principal", title: "User", hint: "ann, or * for everybody" },
+  { name: "principal", title: "User", hint: "ann, or * for all users" },
   { name: "may", title: "May", kind: "radio", choices: PURPOSES },
   { name: "kind", title: "Resource", kind: "select", value: kind, choices: Object.keys(operations).map((key) => [key, words(key)]), showIf: isOther },
   { name: "name", title: "Name", hint: "* for all", value: name, showIf: hasName },
-  { name: "group", title: "In the group", hint: "* for all", showIf: ({ may }) => may === "consume" },
-  { name: "prefixed", title: "All names that begin like this", kind: "checkbox", showIf: hasName },
+  { name: "group", title: "Consumer group", hint: "* for all", showIf: ({ may }) => may === "consume" },
+  { name: "prefixed", title: "Match as prefix", kind: "checkbox", showIf: hasName },
   {
     name: "operations",
     title: "Operations",
@@ -25,7 +25,7 @@ const inputs = (operations, { kind, name }) => [
     choices: (values) => [...operations[values.kind], "ALL"].map((operation) => [operation, words(operation)]),
     showIf: isOther,
   },
-  { name: "host", title: "From the address", hint: "any" },
+  { name: "host", title: "Client address", hint: "any" },
 ];
 
 function remove({ sentence: parts, ...acl }) {

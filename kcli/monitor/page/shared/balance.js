@@ -22,6 +22,6 @@ const barColumn = (title, field, format, about) => ({
 export const BALANCE_COLUMNS = [
   { title: "Broker", field: "id", cell: (row) => [link("broker", row.id), row.cordoned && [" ", badge("warning", "cordoned")]] },
   barColumn("Disk", "diskBytes", formatBytes, "The size of its replicas; the bar is relative to the capacity of its disks"),
-  barColumn("Traffic", "bytesInPerSecond", (rate) => `${formatBytes(rate)}/s`, "What is written to its replicas, over the last hour"),
-  barColumn("Leaders", "leaders", formatCount, "The partitions whose preferred leader it is"),
+  barColumn("Traffic", "bytesInPerSecond", (rate) => `${formatBytes(rate)}/s`, "Bytes produced to its replicas, averaged over the last hour"),
+  barColumn("Leaders", "leaders", formatCount, "Partitions for which it is the preferred leader"),
 ];

@@ -12,12 +12,12 @@ const SLOW_INTERVAL_MS = 1000;
 export const CHANGED = "kcli-changed"; // the event after a command has ended
 export const STATES = {
   running: ["neutral", "Running"],
-  asking: ["warning", "Waits for an answer"],
+  asking: ["warning", "Awaiting confirmation"],
   done: ["good", "Done"],
   failed: ["critical", "Failed"],
-  declined: ["neutral", "Cancelled"],
+  declined: ["neutral", "Canceled"],
   stopped: ["warning", "Stopped"],
-  started: ["warning", "End unknown"],
+  started: ["warning", "Result unknown"],
 };
 
 // A change has a `title`, which is also that of the button that confirms it, and:
@@ -34,7 +34,7 @@ export const openChange = (change) => new ChangeDialog(withContextName(change)).
 // A protected cluster is changed only by a user who types the name of its context.
 function withContextName(change) {
   if (!session.mark || session.readOnly) return change;
-  const input = { name: "contextName", title: "Name of the context", help: `This cluster is protected. To change it, type ${session.mark.context}.` };
+  const input = { name: "contextName", title: "Context name", help: `This cluster is protected. To change it, type ${session.mark.context}.` };
   return { ...change, inputs: [...(change.inputs ?? []), input] };
 }
 
@@ -145,7 +145,7 @@ class ChangeDialog {
     this.showMeaning(meaning);
     const printed = output.trim() ? el("pre", { tabindex: 0 }, (this.change.reword?.(output) ?? output).trimEnd().replaceAll("\t", "  ")) : null;
     const isFolded = printed && this.change.folds?.includes(state);
-    const text = isFolded ? el("details", {}, el("summary", { class: "quiet" }, "Output of the command"), printed) : printed;
+    const text = isFolded ? el("details", {}, el("summary", { class: "quiet" }, "Command output"), printed) : printed;
     const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
     const canEdit = this.startedValues && this.change.inputs?.length;
     if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();

@@ -2,14 +2,14 @@
 import { openChange } from "./change.js";
 
 const CHOICES = [
-  { name: "origin", title: "Only from the topic", hint: "all" },
-  { name: "reason", title: "Only with this text in the reason", hint: "all" },
-  { name: "max", title: "At most", hint: "all; 1 tries one first" },
+  { name: "origin", title: "Original topic", hint: "all" },
+  { name: "reason", title: "Reason contains", hint: "all" },
+  { name: "max", title: "At most", hint: "all; enter 1 for a trial" },
 ];
 
 const OPTIONS = [
-  { name: "again", title: "Also if it was replayed before", kind: "checkbox" },
-  { name: "overwrite", title: "Also if its key has changed since in a compacted topic", kind: "checkbox" },
+  { name: "again", title: "Even if already replayed", kind: "checkbox" },
+  { name: "overwrite", title: "Even if a compacted topic has a newer value for the key", kind: "checkbox" },
 ];
 
 // fields: the `topic`, and what chooses its letters; a `partition` and an `offset` choose a single one.
@@ -17,7 +17,7 @@ export function openReplay(fields) {
   const choices = fields.offset === undefined ? CHOICES.map((input) => ({ ...input, value: fields[input.name] })) : [];
   openChange({
     title: "Replay",
-    about: "Each letter is sent once, without the headers of its failure. It stays in this topic.",
+    about: "Each record is produced once, without its failure headers. It also stays in this topic.",
     fields: { form: "replay", ...fields },
     inputs: [...choices, ...OPTIONS],
   });

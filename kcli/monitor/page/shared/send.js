@@ -55,7 +55,7 @@ function headerLines({ headers, json }) {
 // record: a row of the records' view, or only its `key` and `value`. Its partition counts only in this topic.
 export function openSend(topic, record, about) {
   openChange({
-    title: "Send record",
+    title: "Produce record",
     about,
     fields: { form: "send" },
     inputs: [
@@ -71,8 +71,8 @@ export function openSend(topic, record, about) {
 
 export const openSendAgain = (topic, record) =>
   openChange({
-    title: "Send again",
-    about: "The record is sent with the same bytes and headers, and the present time. In this topic it keeps its partition; in another one, its key chooses it.",
+    title: "Produce again",
+    about: "The record is produced with the same bytes and headers, and the current time. It keeps its partition in this topic; in another topic, it is partitioned by key.",
     fields: { form: "send-again", record: record.json },
     inputs: [topicInput("topic", "Topic", topic)],
     after: recordLink,
@@ -83,12 +83,12 @@ export function openRepair(record) {
   const { origin, partition, errorHeaders } = record.letter;
   const json = JSON.stringify({ headers: JSON.parse(record.json).headers.filter(({ key }) => !errorHeaders.includes(key)) });
   const headers = record.headers.filter(({ name }) => !errorHeaders.includes(name));
-  openSend(origin, { ...record, partition, headers, json }, "The letter stays in its topic, and does not count as replayed: a later replay sends it as it was.");
+  openSend(origin, { ...record, partition, headers, json }, "The dead-letter record stays in its topic and does not count as replayed, so a later replay produces the original.");
 }
 
 // If the topic has schemas, they are chosen, so that no record is sent that its consumers cannot read.
 export const sendButton = (topic) =>
-  button("Send record", async () => {
+  button("Produce record", async () => {
     const { rows } = await getJson("schemas", { name: topic }).catch(() => ({}));
     const content = (part) => {
       const schema = rows?.find(({ subject }) => subject === `${topic}-${part}`);

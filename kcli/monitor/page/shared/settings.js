@@ -49,10 +49,10 @@ export function settingsTable(fields, { scope = () => [], actions = [] } = {}) {
     row.changed && rowButton("Reset", row.name, () => open("Reset", row, { reset: true }, scope(row))),
   ];
   const columns = [
-    { title: "Setting", field: "name", cell: (row) => [row.name, el("small", {}, row.about, row.readOnly && " Changing it needs a restart.")] },
+    { title: "Config", field: "name", cell: (row) => [row.name, el("small", {}, row.about, row.readOnly && " Changing it needs a restart.")] },
     { title: "Value", field: "value", cell: (row) => [value(row), row.changed && el("small", {}, "default: ", valueText(row.name, row.default))] },
-    { title: "Set by", field: "source", cell: (row) => (row.changed ? badge("accent", row.source) : row.source), wide: true },
+    { title: "Source", field: "source", cell: (row) => (row.changed ? badge("accent", row.source) : row.source), wide: true },
     actionColumn(buttons),
   ];
-  return new Table("Settings", columns, { id: "settings", pageSize: 8, actions, stacked: true });
+  return new Table("Configs", columns, { id: "settings", pageSize: 8, actions, stacked: true });
 }

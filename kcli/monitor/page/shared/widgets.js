@@ -52,4 +52,4 @@ export const commandLine = (command, ...buttons) =>
   el("div", { class: "line" }, el("code", {}, command), copyButton("Copy", command), buttons);
 
 export const terminalLines = (...commands) =>
-  el("details", {}, el("summary", { class: "quiet" }, "The same in a terminal"), commands.map((command) => commandLine(command)));
+  el("details", {}, el("summary", { class: "quiet" }, "Equivalent commands"), commands.map((command) => commandLine(command)));

@@ -26,7 +26,7 @@ const RULE_COLUMNS = [
   { title: "Condition", field: "when" },
   numberColumn("Above", "above", (above) => formatCount(above || null)),
   { title: "For", cell: filter },
-  { title: "Lasting", field: "lasting", format: (seconds) => (seconds === null ? "default" : `${seconds} s`), wide: true },
+  { title: "Duration", field: "lasting", format: (seconds) => (seconds === null ? "default" : `${seconds} s`), wide: true },
 ];
 
 const EXAMPLE = `rules:
@@ -41,7 +41,7 @@ webhook: https://hooks.example/kafka          # or command: [PROGRAM, ARGUMENT],
 const introduction = (command) =>
   section(
     "No rules",
-    el("p", {}, "The monitor can send alerts when a condition lasts. Save this file, change it, and start the monitor with it:"),
+    el("p", {}, "The monitor can send alerts when a condition persists. Save this file, edit it, and start the monitor with it:"),
     el("pre", { tabindex: 0 }, EXAMPLE),
     commandLine(command),
   );

@@ -14,8 +14,8 @@ const LEVELS = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
 
 const DIRECTORY_COLUMNS = [
   { title: "Directory", field: "path" },
-  { title: "Use", field: "usedBytes", cell: diskUse },
-  numberColumn("Size of the disk", "totalBytes", formatBytes, { wide: true }),
+  { title: "Usage", field: "usedBytes", cell: diskUse },
+  numberColumn("Disk size", "totalBytes", formatBytes, { wide: true }),
 ];
 
 const scope = (setting) => [
@@ -45,7 +45,7 @@ function loggerColumns(id) {
 
 const tiles = (row) => [
   tile("State", brokerState(row), row.address ?? ""),
-  tile("Leads", formatCount(row.leads), "partitions"),
+  tile("Leader of", formatCount(row.leads), "partitions"),
   tile("Replicas", formatCount(row.replicas), `${formatCount(row.replicasOutOfSync)} out of sync`, row.replicasOutOfSync ? "warning" : ""),
   row.rack && tile("Rack", row.rack),
 ];

@@ -11,14 +11,14 @@ const brokerValue = (name, { broker, value }) =>
   el("div", {}, el("a", { href: addressOf("broker", { name: broker, "settings.find": name }) }, `Broker ${broker}`), `: ${value ?? "not set"}`);
 
 const DIFFERENCE_COLUMNS = [
-  { title: "Setting", field: "name" },
+  { title: "Config", field: "name" },
   { title: "Values", cell: (row) => row.values.map((value) => brokerValue(row.name, value)) },
 ];
 
 export function brokers(root) {
   const table = new Table("All brokers", BROKER_COLUMNS, { pageSize: 50 });
   const balance = new Table("Balance", BALANCE_COLUMNS, { id: "balance", pageSize: 50 });
-  const differences = new Table("Settings that differ between brokers", DIFFERENCE_COLUMNS, { id: "differences" });
+  const differences = new Table("Configs that differ between brokers", DIFFERENCE_COLUMNS, { id: "differences" });
   root.append(heading("Brokers"), table.root, balance.root, differences.root);
   let rows = [];
   let versions = {};
@@ -34,7 +34,7 @@ export function brokers(root) {
     if (!response) return;
     versions = response.versions;
     showBrokers();
-    show(differences.footer, response.silent > 0 && note(`The settings of ${countOf(response.silent, "broker")} are unknown.`));
+    show(differences.footer, response.silent > 0 && note(`The configs of ${countOf(response.silent, "broker")} are unknown.`));
   }
   return { update, load };
 }

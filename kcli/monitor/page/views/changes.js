@@ -21,7 +21,7 @@ const COLUMNS = [
 
 const JOURNALS = [
   ["topics", "topics"],
-  ["configs", "settings and quotas"],
+  ["configs", "configs and quotas"],
   ["acls", "ACLs"],
   ["consumer-groups", "offsets"],
   ["reassign-partitions", "replicas"],
@@ -30,7 +30,7 @@ const JOURNALS = [
 
 const undoLast = () => ({
   confirm: "Undo",
-  about: "This also finds changes that were made in a terminal, by the user and on the machine that run the monitor.",
+  about: "This includes changes made in a terminal by the user who runs the monitor, on the same machine.",
   fields: { form: "undo" },
   inputs: [{ name: "journal", title: "The last change of", kind: "radio", choices: JOURNALS }],
 });

@@ -36,7 +36,7 @@ function showQuorum(table, { quorum, controllersAnswer }) {
   else table.show(quorum?.nodes.map((node) => ({ ...node, isLeader: node.id === quorum.leader })) ?? []);
 }
 
-const THROTTLE = { name: "throttle", title: "Limit for copying", hint: "50MB per second" };
+const THROTTLE = { name: "throttle", title: "Replication throttle", hint: "50MB per second" };
 
 const drain = () => ({
   about: "Moves all replicas away from these brokers. Each is copied once, and nothing else moves.",
@@ -47,11 +47,11 @@ const drain = () => ({
 const balance = () => ({
   about: "Gives each broker the same number of replicas and leaders, as far as racks allow.",
   fields: { form: "balance" },
-  inputs: [{ name: "leaders", title: "Only leaders, copy nothing", kind: "checkbox" }, THROTTLE],
+  inputs: [{ name: "leaders", title: "Leaders only (no data movement)", kind: "checkbox" }, THROTTLE],
 });
 
 const stopMoves = () => ({
-  about: "The partitions keep their former replicas. A kcli reassign that runs in a terminal has to be stopped there, too: it would go on with its next batch.",
+  about: "The partitions keep their former replicas. If kcli reassign is running in a terminal, stop it too, or it will continue with its next batch.",
   fields: { form: "stop-moves" },
 });
 
@@ -59,7 +59,7 @@ const changeFeature = ({ name, level, levels }) =>
   openChange({
     title: `Change ${name}`,
     confirm: "Change",
-    about: "Brokers refuse to lower some levels again, metadata.version among them.",
+    about: "Some features, including metadata.version, cannot be downgraded.",
     fields: { form: "feature", feature: name, current: level },
     inputs: [{ name: "level", title: "Level", kind: "select", value: level, choices: levels.map((row) => [row.level, row.name]) }],
   });
@@ -73,9 +73,9 @@ const FEATURE_COLUMNS = [
 
 export function cluster(root) {
   const identity = el("p", { class: "quiet" }, " ");
-  const stop = changeButton("Stop moves", stopMoves, { hidden: true, class: "danger" });
+  const stop = changeButton("Stop reassignments", stopMoves, { hidden: true, class: "danger" });
   const actions = [changeButton("Drain brokers", drain), changeButton("Balance", balance), stop];
-  const moves = new Table("Moves", MOVE_COLUMNS, { id: "moves", empty: "No partition is moving.", actions });
+  const moves = new Table("Reassignments", MOVE_COLUMNS, { id: "moves", empty: "No reassignments are in progress.", actions });
   const quorum = new Table("Quorum", CONTROLLER_COLUMNS, { id: "quorum", empty: "The cluster does not report it." });
   const features = new Table("Features", FEATURE_COLUMNS, { id: "features" });
   root.append(heading("Cluster"), identity, moves.root, quorum.root, features.root);
@@ -87,7 +87,7 @@ export function cluster(root) {
     const { moves: rows, total } = await getJson("moves");
     if (rows) moves.show(rows);
     else moves.showReason("The cluster does not report them.");
-    show(moves.footer, total > rows?.length && note(`${countOf(total, "partition")} are moving; the first ${formatCount(rows.length)} are listed.`));
+    show(moves.footer, total > rows?.length && note(`${countOf(total, "partition")} are being reassigned; the first ${formatCount(rows.length)} are listed.`));
     stop.hidden = !total;
   }
   return { update, load: () => features.load("features") };

@@ -12,22 +12,22 @@ const MESSAGE_CHARACTERS = 300;
 
 const INPUTS = [
   { name: "since", title: "Since", kind: "time", hint: "-1h, or a date" },
-  { name: "originHeader", title: "Header of the origin", hint: "if kcli knows none" },
-  { name: "reasonHeader", title: "Header of the reason", hint: "if kcli knows none" },
+  { name: "originHeader", title: "Original topic header", hint: "if not detected" },
+  { name: "reasonHeader", title: "Reason header", hint: "if not detected" },
 ];
 
-const reason = ({ exception, stage, example }) => [exception ?? "No header names it.", stage && ` (${stage})`, el("small", {}, example.message?.slice(0, MESSAGE_CHARACTERS))];
+const reason = ({ exception, stage, example }) => [exception ?? "No reason header.", stage && ` (${stage})`, el("small", {}, example.message?.slice(0, MESSAGE_CHARACTERS))];
 
 // selection: a function that returns the topic and the form's values for which the table is shown.
 function columns(name, selection) {
   const buttons = ({ origin, exception, example }) => [
     el("a", { href: addressOf("records", exception ? { name, text: exception } : { name, partition: example.partition, offset: example.offset }) }, "Records"),
-    origin && rowButton("Replay", `${exception ?? "letters"} from ${origin}`, () => openReplay({ ...selection(), origin, reason: exception })),
+    origin && rowButton("Replay", `${exception ?? "records"} from ${origin}`, () => openReplay({ ...selection(), origin, reason: exception })),
   ];
   return [
     { title: "Reason", field: "exception", cell: reason },
     { title: "From", field: "origin", cell: ({ origin }) => (origin ? link("topic", origin) : "unknown") },
-    numberColumn("Letters", "count"),
+    numberColumn("Count", "count"),
     numberColumn("Replayed", "replayed", formatCount, { wide: true, about: "From the monitor's machine" }),
     numberColumn("Newest", "newestMs", formatTime, { wide: true }),
     actionColumn(buttons),
@@ -57,7 +57,7 @@ export function deadLetters(root) {
     }
     const hasLetters = result.groups.some(({ origin, exception }) => origin || exception);
     if (hasLetters || !result.count) table.show(result.groups);
-    else table.showReason(`None of its ${countOf(result.count, "record")} has the headers of a dead letter. If they have other headers, enter their names.`);
+    else table.showReason(`None of its ${countOf(result.count, "record")} has dead-letter headers. If they use custom headers, enter the names.`);
     replayAll.hidden = !result.groups.some(({ origin }) => origin);
     show(table.footer, hasLetters && result.notices.map((text) => note(text)), terminalLines(result.line));
   }

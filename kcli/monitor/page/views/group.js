@@ -25,7 +25,7 @@ function stuckPartition({ topic, partition, recordOffset: offset, isCertain, mes
   return el(
     "section",
     { class: `stuck ${isCertain ? "critical" : "warning"}` },
-    el("h2", {}, `${isCertain ? "Stands still" : "May be stuck"} in ${topic}-${partition}`),
+    el("h2", {}, `${isCertain ? "Stuck" : "May be stuck"} in ${topic}-${partition}`),
     el("p", {}, message, " ", recordLink),
     el("p", { class: "advice" }, advice),
     lines.map((line) => commandLine(line)),
@@ -60,10 +60,10 @@ const reset = (name, { rows = [], members }) => ({
   about: `${members ? `Stop its ${countOf(members, "member")} first. ` : ""}The preview shows what each partition would skip or read again.`,
   fields: { form: "reset", group: name },
   inputs: [
-    { name: "to", title: "Continue at", kind: "radio", choices: TARGETS },
+    { name: "to", title: "Reset to", kind: "radio", choices: TARGETS },
     { name: "time", title: "Time", kind: "time", showIf: ({ to }) => to === "time" },
     { name: "offset", title: "Offset", showIf: ({ to }) => to === "offset" },
-    { name: "shift", title: "Records", hint: "-100 reads 100 again", showIf: ({ to }) => to === "shift" },
+    { name: "shift", title: "Records", hint: "-100 rewinds by 100", showIf: ({ to }) => to === "shift" },
     { name: "topic", title: "Topic", kind: "select", choices: [["", "all of its topics"], ...choicesOf([...new Set(rows.map((row) => row.topic))])] },
     { name: "partitions", title: "Partitions", hint: "all", showIf: ({ topic }) => topic !== "" },
   ],
@@ -80,7 +80,7 @@ const tiles = (details) => [
   tile("State", details.state, countOf(details.members, "member")),
   tile("Lag", lagText(details), "records", details.stuck ? "warning" : ""),
   tile("Behind", formatDuration(details.lagSeconds), details.unreadSince ? `since ${formatTime(details.unreadSince)}` : ""),
-  tile("Reads", perSecond(details.recordsOutPerSecond), `written: ${perSecond(details.recordsInPerSecond)}`),
+  tile("Consumed", perSecond(details.recordsOutPerSecond), `produced: ${perSecond(details.recordsInPerSecond)}`),
   tile("Caught up in", catchUpTime(details), details.keepsUp ? "" : (details.trend ?? ""), details.stuck ? "critical" : ""),
 ];
 

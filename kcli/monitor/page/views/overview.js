@@ -14,13 +14,13 @@ const SMALL_SCREEN = matchMedia("(max-width: 760px)");
 const CHARTS = [
   { title: "Records per second", format: formatRate, series: [["in", "records in"], ["out", "records out"]] },
   { title: "Bytes per second", format: formatBytes, series: [["in", "bytes in"], ["out", "bytes out"]] },
-  { title: "Records that groups have not read yet", format: formatCount, series: [["lag", "lag"]] },
+  { title: "Consumer lag in records", format: formatCount, series: [["lag", "lag"]] },
 ];
 
 export function overview(root) {
   const [health, recent, unknown] = [el("div", { class: "health" }), el("div"), el("div")];
   const charts = chartRow("cluster", "", CHARTS);
-  const groups = new Table("Groups with the largest lag", GROUP_COLUMNS, { id: "groups", empty: "All groups have read all records." });
+  const groups = new Table("Groups with the largest lag", GROUP_COLUMNS, { id: "groups", empty: "No group has lag." });
   const brokers = new Table("Brokers", BROKER_COLUMNS, { id: "brokers" });
   root.append(health, charts.root, groups.root, section("Events of the last hour", recent), brokers.root, unknown);
 

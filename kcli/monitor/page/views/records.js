@@ -26,7 +26,7 @@ const INPUTS = [
   { name: "since", title: "Since", kind: "time", hint: "-1h, or a date", showIf: isNotLive },
   { name: "until", title: "Until", kind: "time", hint: "now", showIf: isNotLive },
   { name: "matchCase", title: "Match case", kind: "checkbox" },
-  { name: "committed", title: "Only committed", kind: "checkbox" },
+  { name: "committed", title: "Read committed", kind: "checkbox" },
 ];
 
 export function records(root) {
@@ -125,7 +125,7 @@ class Search {
   showProgress() {
     const isRunning = this.controller !== null;
     const canContinue = this.isLive || Boolean(this.progress.cursor);
-    const title = this.isLive ? "Follow again" : this.isFiltered ? "Search on" : "Show more";
+    const title = this.isLive ? "Follow again" : this.isFiltered ? "Continue" : "Show more";
     const control = () => (isRunning ? button("Stop", () => this.stop()) : canContinue && button(title, () => this.run()));
     const account = this.isLive ? this.liveAccount(isRunning) : this.account(isRunning);
     const forgotten = this.found > MAX_SHOWN ? ` The ${MAX_SHOWN} that were found last are shown.` : "";
@@ -220,14 +220,14 @@ function recordDetails(topic, record, pattern) {
     el(
       "div",
       { class: "bar" },
-      !record.json && button("Show all of it", withWhole((whole) => root.replaceWith(recordDetails(topic, whole, pattern)))),
+      !record.json && button("Show full record", withWhole((whole) => root.replaceWith(recordDetails(topic, whole, pattern)))),
       copyButton("Copy as JSON", async () => (await wholeRecord(topic, record)).json),
-      copyButton("Copy the kcli line", record.line),
-      button("Send again", withWhole((whole) => openSendAgain(topic, whole))),
-      button("Edit and send", withWhole((whole) => openSend(topic, whole))),
+      copyButton("Copy as command", record.line),
+      button("Produce again", withWhole((whole) => openSendAgain(topic, whole))),
+      button("Edit and produce", withWhole((whole) => openSend(topic, whole))),
       record.letter && [
         button(`Replay to ${record.letter.origin}`, () => openReplay(letter)),
-        button(`Repair and send to ${record.letter.origin}`, withWhole(openRepair)),
+        button(`Repair and produce to ${record.letter.origin}`, withWhole(openRepair)),
       ],
     ),
   );

@@ -33,17 +33,17 @@ const USER_COLUMNS = [
 ];
 
 const QUOTAS = {
-  producer_byte_rate: ["Writing", (bytes) => `${formatBytes(bytes)}/s on each broker`],
-  consumer_byte_rate: ["Reading", (bytes) => `${formatBytes(bytes)}/s on each broker`],
-  request_percentage: ["Time for requests", (percent) => `${percent} % of a thread`],
+  producer_byte_rate: ["Produce throughput", (bytes) => `${formatBytes(bytes)}/s on each broker`],
+  consumer_byte_rate: ["Consume throughput", (bytes) => `${formatBytes(bytes)}/s on each broker`],
+  request_percentage: ["Request time", (percent) => `${percent} % of a thread`],
   controller_mutation_rate: ["Creating and deleting partitions", (rate) => `${rate} /s`],
-  connection_creation_rate: ["New connections of an address", (rate) => `${rate} /s`],
+  connection_creation_rate: ["New connections per IP address", (rate) => `${rate} /s`],
 };
-const LIMIT = { name: "value", title: "Limit", help: "For writing and reading, per second and with a unit: 10MB." };
+const LIMIT = { name: "value", title: "Limit", help: "For throughput: bytes per second with a unit, such as 10MB." };
 const isForAddress = ({ setting }) => setting === "connection_creation_rate";
 
 const newQuota = () => ({
-  about: "(default) in place of a name stands for all that have no quota of their own.",
+  about: "Enter (default) instead of a name to set the default quota.",
   fields: { form: "quota" },
   inputs: [
     { name: "setting", title: "Quota", kind: "select", choices: Object.entries(QUOTAS).map(([name, [title]]) => [name, title]) },
@@ -79,8 +79,8 @@ const newToken = () => ({
   fields: { form: "create-token" },
   inputs: [
     { name: "owner", title: "Owner", hint: "the monitor's own user" },
-    { name: "renewer", title: "May also be renewed by" },
-    { name: "period", title: "Longest life", hint: "7d; by default the brokers' limit" },
+    { name: "renewer", title: "Renewer" },
+    { name: "period", title: "Maximum lifetime", hint: "7d; by default the brokers' limit" },
   ],
 });
 
@@ -95,7 +95,7 @@ const TOKEN_COLUMNS = [
   { title: "Owner", field: "owner" },
   { title: "Renewers", field: "renewers", format: (renewers) => renewers.join(", ") || "–", wide: true },
   { title: "Expires", field: "expires", format: formatTime },
-  { title: "At the latest", field: "latest", format: formatTime, wide: true },
+  { title: "Maximum expiry", field: "latest", format: formatTime, wide: true },
   actionColumn(tokenButtons),
 ];
 
@@ -108,7 +108,7 @@ function accessForm(operations) {
     { name: "kind", title: "Resource", kind: "select", choices: Object.keys(operations).map((kind) => [kind, words(kind)]) },
     { name: "name", title: "Name", showIf: ({ kind }) => kind !== "CLUSTER" },
     { name: "operation", title: "Operation", kind: "select", choices: ({ kind }) => operations[kind].map((name) => [name, words(name)]) },
-    { name: "host", title: "From the address", hint: "any" },
+    { name: "host", title: "Client address", hint: "any" },
   ];
   const form = formFields(inputs.map((input) => ({ ...input, value: parameter(`may.${input.name}`) })));
   const answer = el("div", { role: "status" });
@@ -137,7 +137,7 @@ export function security(root) {
   const quotas = table("Quotas", "quotas", QUOTA_COLUMNS, "There are no quotas.", changeButton("Add quota", newQuota));
   const createToken = changeButton("Create token", newToken, { hidden: true });
   const tokens = table("Delegation tokens", "tokens", TOKEN_COLUMNS, "There are no tokens.", createToken);
-  root.append(heading("Security"), section("May a user do this?", question), acls.root, users.root, quotas.root, tokens.root);
+  root.append(heading("Security"), section("Check permissions", question), acls.root, users.root, quotas.root, tokens.root);
   let access = null;
 
   async function load() {
@@ -145,7 +145,7 @@ export function security(root) {
     quotas.load("quotas");
     tokens.load("tokens").then((response) => (createToken.hidden = !response?.rows));
     const response = await acls.load();
-    if (!response?.rows) return access || show(question, note("That needs the ACLs."));
+    if (!response?.rows) return access || show(question, note("The check requires access to the ACLs."));
     if (!access) question.replaceChildren((access = accessForm(response.operations)).root);
     access.refresh();
   }

@@ -36,7 +36,7 @@ export function topic(root) {
   const changes = changeButtons(name, () => details);
   const [warning, summary, schemas, commands] = [el("div"), el("div", { class: "tiles" }), el("div", {}, note("Loading …")), el("div")];
   const charts = chartRow("topic", name, CHARTS);
-  const groups = new Table("Consumers", GROUP_COLUMNS, { id: "groups", empty: "No group reads this topic." });
+  const groups = new Table("Consumers", GROUP_COLUMNS, { id: "groups", empty: "No group consumes this topic." });
   const settings = settingsTable({ form: "topic-setting", topic: name }, { actions: [changes.copySettings] });
   const partitions = new Table("Partitions", partitionColumns(name), { id: "partitions", actions: [changes.addPartitions, changes.setReplicas] });
   const acls = aclTable({ kind: "TOPIC", name });
@@ -79,22 +79,22 @@ function changeButtons(name, current) {
   const change = (title, form, more, attributes) =>
     changeButton(title, () => ({ fields: { form, topic: name }, ...more(current() ?? {}) }), attributes);
   const use = ({ records, groups = [], warning }) =>
-    warning ?? `It has ${countOf(records, "record")}. ${groups.length ? `${countOf(groups.length, "group")} with offsets in it: ${groups.slice(0, 5).map((row) => row.group).join(", ")}.` : "No group reads it."}`;
+    warning ?? `It has ${countOf(records, "record")}. ${groups.length ? `${countOf(groups.length, "group")} with offsets in it: ${groups.slice(0, 5).map((row) => row.group).join(", ")}.` : "No group consumes it."}`;
   return {
     addPartitions: change("Add partitions", "add-partitions", ({ partitions }) => ({
       about: `It has ${countOf(partitions, "partition")}. With more, the records of a key may go to another partition than before, so their order can be lost.`,
-      inputs: [{ name: "partitions", title: "Partitions in all" }],
+      inputs: [{ name: "partitions", title: "Total partitions" }],
     })),
     setReplicas: change("Change replicas", "set-replicas", ({ replicationFactor }) => ({
       about: `Each partition has ${countOf(replicationFactor, "replica")}.`,
-      inputs: [{ name: "replicas", title: "Replicas of each partition" }, { name: "throttle", title: "Limit for copying", hint: "50MB per second" }],
+      inputs: [{ name: "replicas", title: "Replication factor" }, { name: "throttle", title: "Replication throttle", hint: "50MB per second" }],
     })),
-    copySettings: change("Copy settings", "copy-settings", () => ({
-      about: "The other topic gets the settings of this one, and loses its others.",
-      inputs: [topicInput("to", "To the topic")],
+    copySettings: change("Copy configs", "copy-settings", () => ({
+      about: "The target topic's configs are replaced with those of this topic.",
+      inputs: [topicInput("to", "Target topic")],
     })),
     empty: change("Delete records", "empty-topic", (details) => ({
-      about: `${use(details)} The topic and its settings stay. Deleted records cannot be restored.`,
+      about: `${use(details)} The topic and its configs are kept. Deleted records cannot be restored.`,
       inputs: [
         { name: "which", title: "Delete", kind: "radio", choices: [["all", "all records"], ["old", "the records before a time"]] },
         { name: "before", title: "Before", kind: "time", showIf: ({ which }) => which === "old" },
@@ -103,7 +103,7 @@ function changeButtons(name, current) {
       danger: true,
     })),
     remove: change("Delete topic", "delete-topic", (details) => ({
-      about: `${use(details)} Undo creates the topic again with its settings, but its records and offsets are lost.`,
+      about: `${use(details)} Undo recreates the topic with its configs, but its records and offsets are lost.`,
       danger: true,
       next: () => addressOf("topics"),
     }), { class: "danger" }),

@@ -28,7 +28,7 @@ const COLUMNS = [
 ];
 
 const POLICIES = [
-  ["", "as the brokers do by default"],
+  ["", "the brokers' default"],
   ["delete", "delete old records"],
   ["compact", "keep the last record of each key"],
   ["compact,delete", "both"],
@@ -39,10 +39,10 @@ const creation = () => ({
   inputs: [
     { name: "topic", title: "Name" },
     { name: "partitions", title: "Partitions", hint: "the brokers' default" },
-    { name: "replicas", title: "Replicas of each partition", hint: "the brokers' default" },
+    { name: "replicas", title: "Replication factor", hint: "the brokers' default" },
     { name: "cleanup", title: "Cleanup", kind: "select", choices: POLICIES },
-    { name: "retention", title: "Keep records for", hint: "7d, 12h, or forever", showIf: ({ cleanup }) => cleanup !== "compact" },
-    { name: "settings", title: "Other settings", kind: "lines", rows: 2, hint: "min.insync.replicas=2" },
+    { name: "retention", title: "Retention", hint: "7d, 12h, or forever", showIf: ({ cleanup }) => cleanup !== "compact" },
+    { name: "settings", title: "Other configs", kind: "lines", rows: 2, hint: "min.insync.replicas=2" },
   ],
   next: ({ topic }) => addressOf("topic", { name: topic.trim() }),
 });
@@ -52,7 +52,7 @@ export function topics(root) {
   internal.onchange = () => table.change({ internal: internal.checked, from: "" });
   const actions = [el("label", {}, internal, " Internal topics")];
   const selection = () => ({ internal: String(internal.checked) });
-  const table = new Table("Topics", COLUMNS, { endpoint: "topics", selection, actions, empty: "Applications have no topics yet." });
+  const table = new Table("Topics", COLUMNS, { endpoint: "topics", selection, actions, empty: "There are no application topics yet." });
   root.append(heading("Topics", changeButton("Create topic", creation, { class: "primary" })), table.root);
   return { update: () => table.update() };
 }

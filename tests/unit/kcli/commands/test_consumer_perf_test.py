@@ -68,8 +68,8 @@ def test_internal_topics_are_read_on_request(kcli: Kcli) -> None:
 @pytest.mark.parametrize(
     ("setting", "message"),
     [
-        ("group.id=mine", "The setting 'group.id' is ignored: --group decides"),
-        ("group.protocol=consumer", "Ignored, since without --group there is no group: group.protocol"),
+        ("group.id=mine", "The config 'group.id' is ignored: --group overrides it"),
+        ("group.protocol=consumer", "Ignored without --group: group.protocol"),
     ],
 )
 def test_ignored_settings_are_reported(kcli: Kcli, setting: str, message: str) -> None:
@@ -118,11 +118,11 @@ def test_json_says_whether_records_were_created_or_only_counted(kcli: Kcli, opti
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ("--topic= --num-records 5", "--topic names no topic."),
+        ("--topic= --num-records 5", "--topic must not be empty."),
         ("--topic t --num-records 5 --group=", "The configured group.id should not be an empty string or whitespace."),
         ("--topic t --num-records 0", "--num-records should be greater than zero."),
         ("--topic t --num-records 5 --reporting-interval 0", "Reporting interval must be greater than 0."),
-        ("--topic t --num-records 5 --timeout -1", "--timeout is a number of milliseconds, 0 at least."),
+        ("--topic t --num-records 5 --timeout -1", "--timeout must be 0 or more milliseconds."),
         ("--topic t --num-records 5 --fetch-size 0", "--fetch-size should be greater than zero."),
         (
             "--topic t --num-records 5 --group g --command-property group.protocol=share",

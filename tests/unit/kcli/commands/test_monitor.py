@@ -57,12 +57,12 @@ def test_names_give_a_terminal_no_orders(tmp_path: Path) -> None:
         ("--host 0.0.0.0", "Other machines can connect to 0.0.0.0: that requires a password and TLS"),
         ("--host 0.0.0.0 --password-file hash", "Other machines can connect to 0.0.0.0: "),
         ("--password-file nowhere", "The password file cannot be read: "),
-        ("--password-file notes", "The password file has no hash from kcli"),
+        ("--password-file notes", "The password file has no valid password hash"),
         ("--tls-certificate notes --tls-key notes", "The certificate cannot be used: "),
         ("--allow-changes --password-file viewers", "--allow-changes: the password file has no password for editors"),
-        ("--role editor", "--role goes with --hash-password"),
-        ("--tls-key notes", "--tls-certificate and --tls-key go together"),
-        ("--output json", "--output goes with --once"),
+        ("--role editor", "--role requires --hash-password"),
+        ("--tls-key notes", "--tls-certificate and --tls-key must be used together"),
+        ("--output json", "--output requires --once"),
         ("--once --open", 'Option "[once]" can\'t be used with option "[open]"'),
         ("--interval nan", "Cannot parse argument 'nan' of option interval"),
     ],
@@ -79,5 +79,5 @@ def test_a_port_that_is_taken_is_named(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         _, err, code = run(["monitor", "--port", str(port)], World(), tmp_path)
-    assert err.startswith(f"The monitor cannot listen at 127.0.0.1:{port}: Address already in use\n")
+    assert err.startswith(f"The monitor cannot listen on 127.0.0.1:{port}: Address already in use\n")
     assert code == 1

@@ -36,7 +36,7 @@ def test_each_missed_limit_is_named() -> None:
     assert complaints(Limits(None, 79.5, Rate(60_000, BYTES_PER_S))) == (
         (
             "The 99th percentile was 80 ms, above --max-p99 79.5 ms.",
-            "The rate was 50.0 kB/s, below --min-rate 60.0 kB/s.",
+            "The throughput was 50.0 kB/s, below --min-rate 60.0 kB/s.",
         ),
         2,
     )
@@ -87,12 +87,12 @@ def test_a_tool_ends_after_its_duration_and_checks_its_limits(kcli: Kcli, tool: 
 def test_a_consumer_says_that_it_has_waited_at_the_end_of_the_topic(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(5))
     _, err, code = kcli("consumer-perf-test --topic t --duration 2s")
-    assert (err.startswith("No records came in the last "), code) == (True, 0)
+    assert (err.startswith("No records arrived in the last "), code) == (True, 0)
 
 
 def test_a_consumer_that_reads_nothing_fails_and_says_why(kcli: Kcli) -> None:
     _, err, code = kcli("consumer-perf-test --topic t --duration 100ms")
-    assert (err, code) == ("No records came during the run.\n", 1)
+    assert (err, code) == ("No records arrived during the run.\n", 1)
 
 
 @pytest.mark.parametrize("tool", ["producer-perf-test", "perf mixed"])
@@ -126,7 +126,7 @@ def test_the_limits_leave_out_the_warm_up(kcli: Kcli) -> None:
         ("--duration 1s --max-p99 -1ms", "--max-p99: '-1ms' is not a latency, such as 50ms or 2s."),
         (
             "--duration 1s --min-rate nan",
-            "--min-rate: 'nan' is not a rate above zero, such as 20000 (records per second) or 20MB/s.",
+            "--min-rate: 'nan' is not a throughput above zero, such as 20000 (records per second) or 20MB/s.",
         ),
         # This abbreviation still means --debug.
         ("--d", "argument --num-records is required"),

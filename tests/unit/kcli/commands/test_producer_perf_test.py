@@ -40,7 +40,7 @@ def test_payloads_that_compress_unusually_well_are_pointed_out(kcli: Kcli, tmp_p
     (tmp_path / "one.json").write_text(json.dumps({"note": "the same text " * 70}))
     zstd = "--num-records 2000 --command-property compression.type=zstd linger.ms=100"
     _, err, code = perf(kcli, f"--payload-file {tmp_path}/one.json {zstd}")
-    assert (err.startswith("Compression has shrunk the records to "), code) == (True, 0)
+    assert (err.startswith("Compression reduced the records to "), code) == (True, 0)
     assert perf(kcli, f"--record-size 1000 {zstd}")[1:] == ("", 0)
 
 
@@ -183,17 +183,17 @@ def test_unknown_settings_are_reported(kcli: Kcli) -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ("--num-records 5 --throughput 0", "--throughput 0 would send nothing, ever. Use -1 for no limit."),
+        ("--num-records 5 --throughput 0", "--throughput 0 would never send a record. Use -1 for no limit."),
         ("--num-records 5 --throughput nan", "argument --throughput: could not convert 'nan' to Double"),
         ("--num-records 5 --record-size 2000000000", "--record-size is above 1073741824."),
         ("--num-records 5 --record-size 99999999999", "argument --record-size: could not convert '99999999999'"),
         ("--num-records 99999999999999999999", "argument --num-records: could not convert"),
-        ("--num-records 5 --producers 0", "--producers is a number from 1 to 64."),
+        ("--num-records 5 --producers 0", "--producers must be a number from 1 to 64."),
         ("--num-records 5 --producers 6", "--producers is above the number of records."),
-        ("--num-records 5 --keys -1", "--keys is a number from 0 to 1048576."),
+        ("--num-records 5 --keys -1", "--keys must be a number from 0 to 1048576."),
         ("--num-records 5 --keys 3 --key-distribution range --record-key-range 3", "--keys and --record-key-range"),
-        ("--num-records 5 --headers 1 --header-size -5", "--header-size is a number from 0 to 1048576."),
-        ("--num-records 5 --record-size 9 --record-size-max 8", "--record-size-max goes with --record-size"),
+        ("--num-records 5 --headers 1 --header-size -5", "--header-size must be a number from 0 to 1048576."),
+        ("--num-records 5 --record-size 9 --record-size-max 8", "--record-size-max requires --record-size"),
         ("--num-records 5 --command-property acks=2", "Invalid value 2 for configuration acks"),
         ("--num-records 5 --payload-file nowhere", "File does not exist or empty file provided."),
         ("--num-records 5 --payload-delimiter ( --payload-file {file}", "--payload-delimiter is not a regular"),

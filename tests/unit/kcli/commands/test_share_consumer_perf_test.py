@@ -34,7 +34,7 @@ def test_json_matches_its_schema() -> None:
     [
         ("--num-records 1", 'Missing required argument "[topic]"'),
         ("--topic t", "Exactly one of the following arguments is required: [messages], [num-records]"),
-        ("--topic t --num-records 1 --threads 0", "--threads is a number from 1 to 100."),
+        ("--topic t --num-records 1 --threads 0", "--threads must be a number from 1 to 100."),
         ("--topic t --num-records 1 --reporting-interval 0", "Reporting interval must be greater than 0."),
     ],
 )

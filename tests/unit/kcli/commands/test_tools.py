@@ -37,7 +37,7 @@ def test_scripts_run_kcli(tmp_path: Path) -> None:
         f"50 commands are in {place}: connect-distributed.sh to trogdor.sh.",
         KAFKA_VERSION,
     ]
-    assert result.stderr == f"{place} is not on your PATH. Put it in front: export PATH='{place}':\"$PATH\"\n"
+    assert result.stderr == f"{place} is not on your PATH. Prepend it: export PATH='{place}':\"$PATH\"\n"
     assert sorted(os.listdir(place)) == sorted((*kafka_scripts.FILES, *confluent_scripts.FILES))
 
 
@@ -95,7 +95,9 @@ def test_json_matches_its_schema(line: str, tmp_path: Path) -> None:
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
-@pytest.mark.parametrize(("line", "message"), [("install ", "it is empty"), ("uninstall absent", "No such file")])
+@pytest.mark.parametrize(
+    ("line", "message"), [("install ", "DIR must not be empty"), ("uninstall absent", "No such file")]
+)
 def test_a_path_that_is_not_a_directory_is_an_error(line: str, message: str, tmp_path: Path) -> None:
     _, err, code = run(["tools", *line.split(" ")], None, tmp_path)
     assert message in err

@@ -62,7 +62,7 @@ def test_a_second_signal_drops_unsent_records(kcli: Kcli) -> None:
         assert process.stdout
         until(lambda: kcli.cluster.produce_requests > 0, SECONDS, "the records to go")
         process.send_signal(signal.SIGINT)
-        assert process.stderr.readline().startswith(b"The last records are not acknowledged yet.")
+        assert process.stderr.readline().startswith(b"Waiting for the last records to be acknowledged.")
         process.send_signal(signal.SIGINT)
         assert process.stderr.read().endswith(b"5 of 5 records were not acknowledged.\n")
         assert json.loads(process.stdout.read().splitlines()[-1])["acked"] == 0

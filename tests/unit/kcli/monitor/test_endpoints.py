@@ -70,7 +70,7 @@ def fetch(endpoints: Endpoints):
 
 def test_before_the_first_poll_there_are_no_values(fetch) -> None:
     assert (fetch("/").status, fetch("/api/overview").status, fetch("/metrics").status) == (200, 503, 503)
-    assert fetch("/api/overview").data["message"] == "The first poll of the cluster has not ended yet"
+    assert fetch("/api/overview").data["message"] == "The first poll of the cluster has not finished yet"
 
 
 def test_findings_are_shown_for_a_cluster_that_has_never_answered(poll_loop: PollLoop, fetch) -> None:
@@ -209,8 +209,8 @@ def as_user(application, role: str | None):
     [
         (Access(), None, "", "Start it with --allow-changes."),
         (Access(), "editor", "", "Start it with --allow-changes."),
-        (Access(True, "secret"), None, "Secret", "Open the address that kcli monitor has printed."),
-        (Access(True), None, "", "Open the address that kcli monitor has printed."),
+        (Access(True, "secret"), None, "Secret", "Open the URL that kcli monitor printed."),
+        (Access(True), None, "", "Open the URL that kcli monitor printed."),
         (Access(True, "secret"), "viewer", "secret", "Sign in with the editor's password."),
         (Access(True, "secret"), None, "secret", None),
         (Access(True), "editor", "", None),
@@ -243,7 +243,7 @@ def test_acls_are_sentences_and_answer_questions(fetch, script: Script) -> None:
     script("acl TOPIC orders User:ann READ\nacl TOPIC orders User:ann DESCRIBE_CONFIGS\nacl GROUP * User:* READ")
     assert [row["sentence"] for row in fetch("/api/acls").data["rows"]] == [
         ["Everybody may consume in any group."],
-        ["", "User:ann", " may see the settings of and read the topic ", "orders", "."],
+        ["", "User:ann", " may describe the configs of and read the topic ", "orders", "."],
     ]
     assert len(fetch("/api/acls?kind=TOPIC&name=orders").data["rows"]) == 1
     answer = fetch("/api/access?principal=ann&kind=TOPIC&name=orders&operation=DESCRIBE").data

@@ -143,7 +143,7 @@ def test_a_number_that_may_be_meant_in_another_unit_is_refused(example: str) -> 
         ("topic-setting topic=a setting=retention.ms value=3600000", "Records are deleted after 1h 0m."),
         ("topic-setting topic=a setting=segment.bytes value=1GB", "segment.bytes will be 1.0 GB."),
         ("renew-token token=t period=90s", "The token is renewed for 1m 30s."),
-        ("drain brokers=3 throttle=50000", "Copying is limited to 50.0 kB per second."),
+        ("drain brokers=3 throttle=50000", "Replication is throttled to 50.0 kB per second."),
         ("add-acl principal=* may=DENY kind=TOPIC name=a operations=READ", "Nobody may read the topic a."),
         (
             "add-acl principal=bob may=consume name=a group=g",

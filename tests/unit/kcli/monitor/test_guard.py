@@ -128,7 +128,7 @@ def test_the_password_file_contains_only_a_hash() -> None:
 
 @pytest.mark.parametrize("text", ["", "sesame", "scrypt-15-8-1:00:", "scrypt-15-8-1:00:xyz", "scrypt-1-1-1:00:00"])
 def test_an_invalid_hash_accepts_no_password(text: str) -> None:
-    with pytest.raises(Setup, match="no hash"):
+    with pytest.raises(Setup, match="no valid password hash"):
         Passwords(text)
 
 

@@ -32,7 +32,7 @@ def test_a_run_whose_replicas_do_not_fit_is_refused() -> None:
         room(FIVE_MILLION, 10 * GB)
     assert refusal.value.lines == (
         "The disk of this local cluster has 10.0 GB free, and this run needs 15.1 GB with 3 replicas",
-        "About 2,973,240 such records fit. Write fewer, or use fewer replicas or less retention.",
+        "About 2,973,240 such records fit. Produce fewer, or reduce the replication factor or retention.",
     )
 
 

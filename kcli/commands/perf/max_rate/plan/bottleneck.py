@@ -54,7 +54,7 @@ def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple
     is_about_latency = missed.outcome not in ABOUT_CONSUMERS
     p99_ms = missed.measurement.latencies.p99_ms or 0.0
     if evidence.process_busy >= BUSY_PROCESS:
-        return Cause.PROCESSORS, f"one process of kcli needed {evidence.process_busy:.0%} of a processor"
+        return Cause.PROCESSORS, f"one kcli process used {evidence.process_busy:.0%} of a CPU core"
     if (evidence.congested or 0) >= MOSTLY:
         return Cause.NETWORK, f"requests waited for the network {evidence.congested:.0%} of the time"
     if is_about_latency and (evidence.round_trip_ms or 0) >= MOSTLY * p99_ms > 0:
@@ -62,12 +62,15 @@ def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple
     # Other programs may keep the machine busy while the step hardly needs it.
     is_machine_busy = (evidence.machine_busy or 0) >= BUSY_MACHINE and depends_on_rate
     if is_machine_busy and evidence.process_busy >= IDLE_PROCESS:
-        shared = "; the brokers run on them, too" if runs_here else ""
+        shared = "; the brokers run on this machine too" if runs_here else ""
         return Cause.PROCESSORS, f"they were {evidence.machine_busy:.0%} busy{shared}"
     if is_about_latency and evidence.delayed_here >= SLOWEST:
-        return Cause.PROCESSORS, f"{evidence.delayed_here:.0%} of the records waited long for a producer to get one"
+        return (
+            Cause.PROCESSORS,
+            f"{evidence.delayed_here:.0%} of the records were delayed while a producer waited for CPU",
+        )
     if is_machine_busy and runs_here:
-        busy = f"this machine's processors were {evidence.machine_busy:.0%} busy, but hardly with kcli's clients"
+        busy = f"this machine's CPUs were {evidence.machine_busy:.0%} busy, but not because of kcli's clients"
         return Cause.UNKNOWN, f"{SYMPTOMS[missed.outcome]}; {busy}"
     return None
 
@@ -77,7 +80,7 @@ def _other_cause(missed: Step, runs_here: bool, lacks_producers: bool) -> tuple[
     if lacks_producers:
         return Cause.UNKNOWN, f"the limit was missed, but more than --producers {missed.plan.producers} may meet it"
     if runs_here and evidence.machine_busy is None:
-        return Cause.UNKNOWN, f"{symptom}; this system does not say whether they lacked processors"
+        return Cause.UNKNOWN, f"{symptom}; CPU usage is not measured on this system"
     if not runs_here and missed.outcome in ABOUT_CONSUMERS:
         return Cause.UNKNOWN, f"{symptom}, because of the brokers or of the network"
     if not runs_here and (evidence.at_brokers or 0) < MOSTLY:

@@ -69,7 +69,7 @@ def test_the_topic_is_removed_after_a_signal(broker: Node, number: int) -> None:
         introduction, during = process.stderr.readline(), own_topics(broker)
         process.send_signal(number)
         out, _ = process.communicate(timeout=SECONDS)
-    assert (introduction.startswith("Searching for the highest rate"), len(during)) == (True, 1)
+    assert (introduction.startswith("Searching for the maximum throughput"), len(during)) == (True, 1)
     assert out == "The search has ended early, without a result for the limit of 50 ms.\n"
     assert (process.returncode, own_topics(broker)) == (128 + number, [])
 
@@ -84,7 +84,7 @@ def test_a_given_topic_keeps_its_records(broker: Node) -> None:
     assert (refused.returncode, refused.stderr.decode().splitlines()) == (
         1,
         [
-            "Topic kept-by-perf-max has retention.bytes, so new records can push out those that it holds.",
+            "Topic kept-by-perf-max has retention.bytes, so new records can cause existing ones to be deleted.",
             "Nothing was changed. To confirm, add --yes.",
         ],
     )
@@ -100,7 +100,7 @@ def test_a_given_topic_keeps_its_records(broker: Node) -> None:
             "--keys 5 --record-key-range 5 --key-distribution range",
             "--keys and --record-key-range cannot be specified together.",
         ),
-        ("--groups 17", "--groups is a number from 0 to 16."),
+        ("--groups 17", "--groups must be a number from 0 to 16."),
         ("--max-rate 500B/s", "--max-rate is less than one record per second."),
         ("--topic t --partitions 3", 'Option "[topic]" can\'t be used with option "[partitions]"'),
         ("--command-property acks=0", "With acks=0 no record is acknowledged, so there is no latency to measure"),

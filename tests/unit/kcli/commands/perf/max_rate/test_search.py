@@ -48,7 +48,7 @@ def test_a_quota_that_only_the_confirmation_reaches_is_found() -> None:
 
 def test_a_confirmation_that_is_too_short_for_a_quota_says_so() -> None:
     result = result_of(ModelledCluster(500_000, quota=4000), step_ms=500, confirm_ms=500, max_rate=6000)
-    assert result["cautions"] == ["A quota may not have shown in so short a time: it allows a burst of up to 11 s."]
+    assert result["cautions"] == ["The run was too short to detect a quota, which allows a burst of up to 11 s."]
 
 
 @pytest.mark.parametrize("latency_ms", [80, 2000])
@@ -120,7 +120,7 @@ def test_no_step_writes_more_than_fits_on_the_disks() -> None:
 
 def test_a_machine_that_is_busy_from_the_first_step_on_puts_the_result_in_doubt() -> None:
     (caution,) = result_of(ModelledCluster(100_000, per_producer=1050, processors=1))["cautions"]
-    assert caution.startswith("This machine's processors were 95% busy even at 1,000 records/s.")
+    assert caution.startswith("This machine's CPUs were 95% busy even at 1,000 records/s.")
 
 
 def test_a_broker_that_has_left_is_named() -> None:
