@@ -83,7 +83,7 @@ class Sender:
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
         self._senders_made_for = 0, 0  # the state that the senders were created for
         self._flushing, self._wants_offsets = False, offsets
-        self._linger_ms: float = settings.linger_ms  # how long open batches wait at present
+        self._linger_ms = float(settings.linger_ms)  # how long open batches wait at present
         self._expire_ms = 0.0
         self._has_new_results = False  # a batch was delivered or given up since `poll` was called
         self._producer_ids = identity or ProducerIdSource(network, settings)
@@ -148,7 +148,7 @@ class Sender:
     def flush(self, timeout_ms: float = math.inf) -> bool:
         """Send everything, and wait for the responses, at most for this time. Returns whether all have arrived."""
         self._flushing, deadline_ms = True, self._network.now_ms() + timeout_ms
-        self._linger_ms = 0
+        self._linger_ms = 0.0
         try:
             while self._active or self._network.has_unsent_data:
                 remaining_ms = deadline_ms - self._network.now_ms()
@@ -157,7 +157,7 @@ class Sender:
                 self.poll(min(remaining_ms, FOREVER_MS))
         finally:
             self._flushing = False
-            self._linger_ms = self._settings.linger_ms
+            self._linger_ms = float(self._settings.linger_ms)
         return True
 
     def reduce_backlog(self) -> None:
@@ -171,7 +171,7 @@ class Sender:
             self._exchange(has_new_batches=False)  # the latency of a batch ends when its response is read
             self._wait_for_small_backlog()
         finally:
-            self._linger_ms = self._settings.linger_ms
+            self._linger_ms = float(self._settings.linger_ms)
 
     def _wait_for_small_backlog(self) -> None:
         # Each connection needs batches for all requests in flight, and a burst to replace those that are answered.

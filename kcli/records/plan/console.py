@@ -81,7 +81,7 @@ class RecordParser:
         self._delimiter = text("headers.delimiter", "\t")
         self._header_list_separator = text("headers.separator", ",")
         self._header_separator = text("headers.key.separator", ":")
-        self._null = properties["null.marker"].encode() if "null.marker" in properties else None
+        self._null_marker = properties["null.marker"].encode() if "null.marker" in properties else None
         self._check()
         try:
             self._split = re.compile(self._header_list_separator)  # a regular expression, as in Kafka's tool
@@ -91,7 +91,7 @@ class RecordParser:
     @property
     def plain(self) -> bool:
         """Whether each line is a value without key and headers."""
-        return not (self.parse_key or self.parse_headers or self._null is not None)
+        return not (self.parse_key or self.parse_headers or self._null_marker is not None)
 
     def parse(self, line: bytes, number: int) -> ParsedRecord:
         """Parse one line; `number` counts from 1. Raises Failure with Kafka's message."""
@@ -102,7 +102,7 @@ class RecordParser:
             block, delimiter, after = rest.partition(self._delimiter)
             if delimiter:
                 rest = after
-                headers = () if block == self._null else self._headers(block, number)
+                headers = () if block == self._null_marker else self._headers(block, number)
             elif not self.ignore_error:
                 message = f"No headers delimiter found on line number {number}: '{_shown(line)}'"
                 raise Failure(message, _expected(self._delimiter, "before the value", "headers.delimiter"))
@@ -124,7 +124,7 @@ class RecordParser:
         return RecordChunk(self._with_nulls(values), self._with_nulls(keys)) if all(separators) else None
 
     def _with_nulls(self, fields: Sequence[bytes]) -> Sequence[bytes | None]:
-        return fields if self._null is None else [self._or_null(field) for field in fields]
+        return fields if self._null_marker is None else [self._or_null(field) for field in fields]
 
     def _headers(self, block: bytes, number: int) -> Headers:
         pieces = self._split.split(block)
@@ -139,22 +139,22 @@ class RecordParser:
                 message = f"No header key separator found in pair '{_shown(pair)}' on line number {number}"
                 raise Failure(message, _expected(self._header_separator, "in a header", "headers.key.separator"))
             return _name(pair, number), None
-        if name == self._null:
+        if name == self._null_marker:
             raise Failure(f"Header keys should not be equal to the null marker '{_shown(name)}' as they can't be null")
         return _name(name, number), self._or_null(value)
 
     def _or_null(self, field: bytes) -> bytes | None:
-        return None if field == self._null else field
+        return None if field == self._null_marker else field
 
     def _check(self) -> None:
         pairs = [
             ("headers.delimiter", self._delimiter, "headers.separator", self._header_list_separator),
             ("headers.delimiter", self._delimiter, "headers.key.separator", self._header_separator),
             ("headers.separator", self._header_list_separator, "headers.key.separator", self._header_separator),
-            ("null.marker", self._null, "key.separator", self._key_separator),
-            ("null.marker", self._null, "headers.separator", self._header_list_separator),
-            ("null.marker", self._null, "headers.delimiter", self._delimiter),
-            ("null.marker", self._null, "headers.key.separator", self._header_separator),
+            ("null.marker", self._null_marker, "key.separator", self._key_separator),
+            ("null.marker", self._null_marker, "headers.separator", self._header_list_separator),
+            ("null.marker", self._null_marker, "headers.delimiter", self._delimiter),
+            ("null.marker", self._null_marker, "headers.key.separator", self._header_separator),
         ]
         for name, text, other_name, other_text in pairs:
             if text == other_text:
