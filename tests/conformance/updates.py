@@ -23,7 +23,10 @@ SCRAM = "SCRAM-SHA-256"
 LOGIN_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 LEVELS_4_3, LEVELS_4_4 = {"metadata.version": 30, "share.version": 1}, {"metadata.version": 33, "share.version": 2}
 # The commits of kcli's releases.
-VERSION_0_1, VERSION_0_2, VERSION_0_3 = "821f4fb", "ccaefbe0", "dbd761ab"
+VERSION_0_1 = "821f4fb"
+VERSION_0_2 = "ccaefbe0"
+VERSION_0_3 = "dbd761ab"
+VERSION_0_4 = "134de107"
 
 
 def through_both_releases(bench: Bench) -> str:
