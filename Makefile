@@ -1,7 +1,41 @@
-# Two commands on a fresh machine: `make demo` shows the main job, `make test` the tests. What takes longer is asked for by name.
-.PHONY: demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos compiled conformance browser hosts containers bench bench-page cluster rewrite docs pictures
-# Python's own work takes up to 1.4 times as long in one built without --enable-optimizations, as pyenv does it: then it
-# is the system's, if that is there and new enough. 'make PYTHON=...' chooses another.
+## Every target installs what it needs. To choose the interpreter: make PYTHON=python3.12 TARGET
+##
+## Getting started
+##   demo            run three brokers through a crash, a benchmark and a reassignment
+##   test            run the linters and the tests
+##   cluster         start a local cluster (BROKERS=1)
+##   help            show this list
+##
+## Development
+##   quick           run the linters and the tests that start no process
+##   lint            run only the linters and the type checker
+##   pytest          run only the tests (PYTEST_OPTIONS=...)
+##   fmt             format the code
+##   rewrite         update the golden files and the command reference
+##   docs            build the manual as a site
+##   pictures        update the README's pictures
+##   compiled        install the compiled build into build/compiled-venv
+##
+## Longer test campaigns
+##   thorough        run all tests with more seeds and examples
+##   sim             run the simulator (SEEDS=1000, WORLD=..., SEED=...)
+##   sim-mutants     check that the simulator catches the planted bugs (MUTANT=...)
+##   guard-mutants   check that the tests catch the loss of each safety check (MUTANT=...)
+##   moves           run reassignments on a model of a cluster (SEEDS=1000, SEED=...)
+##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
+##   conformance     test against Apache Kafka and other clients
+##   browser         test the monitor's web UI in chromium (KAFKA=1)
+##   hosts           test kcli hosts over SSH; needs root
+##   containers      test the container image; needs root
+##
+## Benchmarks
+##   bench           compare kcli with Apache Kafka (BENCH="--only PART")
+##   bench-page      do the same, and update docs/performance.md and the README
+
+.DEFAULT_GOAL := help
+.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos compiled conformance browser hosts containers bench bench-page cluster rewrite docs pictures
+
+# A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
   built = sys.base_prefix == "/usr" or "--enable-optimizations" in str(sysconfig.get_config_var("CONFIG_ARGS")); \
   sys.version_info >= (3, 11) and built or sys.exit(1); print(sys.executable)
@@ -55,6 +89,7 @@ docs: $(DOCS_BIN)/.installed
 	NO_MKDOCS_2_WARNING=1 $(DOCS_BIN)/mkdocs build --config-file docs/site/mkdocs.yml
 	@echo "To read it at http://localhost:8000: python3 -m http.server --bind localhost --directory build/site"
 
+help:                  ; @sed -n 's/^## \{0,1\}//p' Makefile
 demo: $(READY)         ; @$(BIN)/python -m tests.support.demo
 pictures: $(READY)     ; $(BIN)/python -m tests.support.pictures
 lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports

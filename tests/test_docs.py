@@ -191,3 +191,9 @@ def test_the_map_lists_every_package() -> None:
     parents = (ROOT / "kcli", ROOT / "server", ROOT / "server" / "kcli_server")
     packages = {path.parent.name for parent in parents for path in parent.glob("*/__init__.py")}
     assert packages - set(quoted(section)) == set()
+
+
+def test_make_help_lists_every_target() -> None:
+    makefile = (ROOT / "Makefile").read_text()
+    (targets,) = re.findall(r"^\.PHONY: (.*)", makefile, re.MULTILINE)
+    assert sorted(re.findall(r"^##   ([a-z-]+) ", makefile, re.MULTILINE)) == sorted(targets.split())
