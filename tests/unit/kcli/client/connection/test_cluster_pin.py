@@ -5,7 +5,7 @@ import pytest
 from kcli.client.admin import KafkaAdmin
 from kcli.client.connection import Connection
 from kcli.client.connection.cluster_pin import ClusterPin
-from kcli.client.model import NewTopic
+from kcli.client.model import NewTopic, TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.errors import ClusterChanged
 from tests.support.log_broker import LogCluster
@@ -50,7 +50,7 @@ def test_an_admin_client_ends_if_another_cluster_has_the_address_of_one_broker(s
         other.cluster_id = "other"
         cluster.advertised[1] = other.nodes[0].address
         with admin(cluster.nodes[0]) as kafka, pytest.raises(ClusterChanged, match=CHANGED):
-            kafka.list_offsets({("t", 1): -1})
+            kafka.list_offsets({TopicPartition("t", 1): -1})
         assert {name for name, *_ in other.nodes[0].asked} == {"ApiVersions", "Metadata"}
 
 

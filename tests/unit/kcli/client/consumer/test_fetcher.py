@@ -83,7 +83,7 @@ def test_no_partition_starves_when_answers_have_room_for_one() -> None:
     settings = {"max.partition.fetch.bytes": "1", "fetch.max.bytes": "1"}
     with LogCluster({"t": 3}) as cluster, reader(cluster, settings) as consumer:
         filled(cluster)
-        keys = list(cluster.logs)
+        keys = [TopicPartition(*key) for key in cluster.logs]
         consumer.fetcher.assign(dict.fromkeys(keys, 0))
         for offset in range(5, 55, 5):
             consumer.until(keys[0], offset)

@@ -9,6 +9,7 @@ import pytest
 
 from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT
 from kcli.client.consumer.shares.share_reader import DeliveredRecord, DeliveredRecords
+from kcli.client.model import TopicPartition
 from kcli.commands.console_share_consumer.printer import SharePrinter
 from kcli.records.consoles.runs import UnprintableRecord
 from kcli.records.render.console import Json, Text
@@ -18,7 +19,7 @@ from tests.support.scripted import ScriptedBroker
 from tests.support.world import run
 
 SCHEMA = json.loads((Path(__file__).parents[5] / "schemas/output/console-share-consumer.schema.json").read_text())
-KEY = ("t", 0)
+KEY = TopicPartition("t", 0)
 
 
 class Slow:

@@ -3,6 +3,7 @@
 import pytest
 
 from kcli.client.consumer.group.assignor import GroupMember, assign_partitions
+from kcli.client.model import TopicPartition
 
 
 def subscriber(text: str) -> GroupMember:
@@ -11,7 +12,7 @@ def subscriber(text: str) -> GroupMember:
     topics, _, had = rest.partition("=")
     generation, *owned = had.split() or ["-1"]
     member_id, _, instance = name.partition("@")
-    keys = frozenset((key[0], int(key[1:])) for key in owned)
+    keys = frozenset(TopicPartition(key[0], int(key[1:])) for key in owned)
     return GroupMember(member_id, instance or None, tuple(topics.split()), keys, int(generation))
 
 
