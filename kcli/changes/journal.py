@@ -87,7 +87,7 @@ class Journal(Generic[EntryType]):
     schema       entries match schemas/SCHEMA.schema.json
     read         makes the tool's own value from the id and document of an entry
     command      the name of the tool in advice. Default: as the folder
-    missing      the message if an entry does not exist: "The journal has no change of offsets"
+    missing      the message if an entry does not exist: "The journal has no offset change"
     noun         what an entry is called
     elsewhere    the advice for an entry of another cluster. Default: see the tool's history
     quick_check  saves the validation of large documents (see documents.parse)

@@ -98,12 +98,18 @@ def check_options(given: Given) -> None:
 @click.option(
     "--offset-json-file",
     metavar="FILE",
-    help='What to delete as JSON: {"partitions": [{"topic": "orders", "partition": 0, "offset": 100}]}: the records '
-    "before that offset; -1: all records.",
+    help='A JSON file: {"partitions": [{"topic": "orders", "partition": 0, "offset": 100}]}. '
+    "Records before the offset are deleted; -1 deletes all records.",
 )
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="Instead of a file: this topic.")
-@click.option("--before", metavar="TIME", help=f"With --topic: latest for all records, or {timestamps.EXAMPLES}.")
-@click.option("--before-offset", type=options.LONG, metavar="N", help="With --topic: the records before this offset.")
+@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic, instead of a JSON file.")
+@click.option(
+    "--before",
+    metavar="TIME",
+    help=f"With --topic: delete before this time: {timestamps.EXAMPLES}; latest deletes all records.",
+)
+@click.option(
+    "--before-offset", type=options.LONG, metavar="N", help="With --topic: delete records before this offset."
+)
 @click.option("--partition", type=options.INT, metavar="N", help="With --topic: only this partition. Default: all.")
 @options.dry_run
 @options.yes
@@ -111,7 +117,7 @@ def check_options(given: Given) -> None:
 @options.output
 @options.gathered(typed=OffsetOptions)
 def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Report:
-    """Delete the records of partitions before an offset."""
+    """Delete the records before an offset or a timestamp."""
     if typed.offset_json_file is None:
         ids = None if dry_run else topic_ids(admin, [str(typed.topic)])
         offsets = _offsets_in_topic(admin, typed)

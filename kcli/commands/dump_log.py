@@ -72,19 +72,17 @@ def check_options(given: options.Given) -> None:
 
 
 @click.command(cls=options.Tool, check=check_options, purpose=PURPOSE, examples=EXAMPLES)
-@click.option("--files", metavar="FILE,...", help=f"The files: {KINDS} files.")
+@click.option("--files", metavar="FILE,...", help=f"The {KINDS} files to dump.")
 @click.option("--print-data-log", is_flag=True, help="Show keys and values. Decoders imply this.")
 @click.option(
     "--deep-iteration", is_flag=True, help="Show each record, not only batches. --print-data-log implies this."
 )
 @click.option("--skip-record-metadata", is_flag=True, help="Show only the key and value of each record.")
-@click.option("--max-bytes", metavar="BYTES", help="Read only so many bytes of a log. Default: all.")
-@click.option("--verify-index-only", is_flag=True, help="Check an index, and show only its errors.")
+@click.option("--max-bytes", metavar="BYTES", help="The maximum number of bytes to read from a segment. Default: all.")
+@click.option("--verify-index-only", is_flag=True, help="Verify an index without printing its entries.")
+@click.option("--index-sanity-check", is_flag=True, help="Run only the index checks that a broker runs at startup.")
 @click.option(
-    "--index-sanity-check", is_flag=True, help="Check only the parts of an index that a broker checks when it starts."
-)
-@click.option(
-    "--max-message-size", metavar="BYTES", help="The maximum size of a batch, for checks of an index. Default: 5242880."
+    "--max-message-size", metavar="BYTES", help="The maximum batch size, for verifying an index. Default: 5242880."
 )
 @click.option(
     "--key-decoder-class",
@@ -98,7 +96,7 @@ def check_options(given: options.Given) -> None:
     cls=options.OptionalValue,
     bare=content_formats.STRING,
     metavar="CLASS",
-    help="As for keys.",
+    help="Like --key-decoder-class, for values.",
 )
 @click.option(
     "--output",
@@ -115,7 +113,7 @@ def check_options(given: options.Given) -> None:
 def command(files: str, output: str, request: DumpRequest) -> int:
     """Show the contents of a partition's files: batches, records, indexes, producer snapshots.
 
-    Files are only read; a broker may be writing to them.
+    The files are never modified, so the broker can be running.
     """
     findings = IndexFindings()
     failed = False
@@ -179,7 +177,7 @@ def _dump(path: str, request: DumpRequest, findings: IndexFindings, add_line: Ad
             try:
                 index_dumps.dump_producer_snapshot(path, add_line)
             except indexes.CorruptIndex as error:
-                print_message(f"{error}\n{path} is damaged. A broker creates a new one from the log when it starts.")
+                print_message(f"{error}\n{path} is corrupt. The broker rebuilds it from the log at startup.")
                 return False
         case _:
             print_message(f"Ignoring unknown file {path}")
@@ -225,7 +223,7 @@ def _range_of_name(path: str) -> str:
         return "KRaft bootstrap snapshot"
     match = CHECKPOINT.fullmatch(name)
     if not match:
-        raise Setup("No value present", f"{path} does not have the name of a snapshot: OFFSET-EPOCH.checkpoint.")
+        raise Setup("No value present", f"{path} is not a valid snapshot file name: OFFSET-EPOCH.checkpoint.")
     return f"Snapshot end offset: {int(match[1])}, epoch: {int(match[2])}"
 
 
@@ -235,7 +233,7 @@ def _base(name: str) -> int:
     try:
         return options.LONG(digits)
     except ValueError as error:
-        raise Setup(f'For input string: "{digits}"', "The name of a segment's file is its first offset.") from error
+        raise Setup(f'For input string: "{digits}"', "A segment file must be named after its base offset.") from error
 
 
 def _text_options(request: DumpRequest) -> segment_text.TextOptions:
@@ -262,4 +260,4 @@ def _number(name: str, value: str | None, default: int) -> int:
         return INT(quantities.parse_rate(value) if value[-1:].isalpha() else value)
     except ValueError as error:
         problem = f"Cannot parse argument '{value}' of option {name}"
-        raise Failure(f'{problem}\nFor input string: "{value}"', f"--{name} is a number of bytes.") from error
+        raise Failure(f'{problem}\nFor input string: "{value}"', f"--{name} takes a number of bytes.") from error

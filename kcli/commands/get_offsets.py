@@ -58,27 +58,34 @@ def check_options(given: Given) -> None:
 
 
 @click.command(cls=_Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)
-@click.option("--topic", metavar="REGEX", shell_complete=options.topic_names, help="The topics. Default: all.")
+@click.option(
+    "--topic",
+    metavar="REGEX",
+    shell_complete=options.topic_names,
+    help="The topics, as a regular expression. Default: all.",
+)
 @click.option("--partitions", metavar="N,...", help="Only these partitions of the topics.")
 @click.option(
     "--topic-partitions",
     metavar="RULE,...",
     shell_complete=options.topic_names,
-    help="Rules [REGEX][:N | :N-M | :N- | :-M] instead of both; M is excluded. A rule without REGEX is for all topics.",
+    help="Patterns [REGEX][:N | :N-M | :N- | :-M], instead of --topic and --partitions. M is exclusive. "
+    "Without REGEX, a pattern matches all topics.",
 )
 @click.option(
     "--time",
     default="latest",
     metavar="PLACE|MS",
-    help=f"The position: {PLACES}; or the first record at a time or later: ms since 1970, or as {timestamps.EXAMPLES}. "
+    help=f"The position: {PLACES}; or the first record at or after a timestamp: "
+    f"epoch milliseconds, {timestamps.EXAMPLES}. "
     "Default: latest.",
 )
-@click.option("--exclude-internal-topics", is_flag=True, help="Leave out Kafka's own topics.")
+@click.option("--exclude-internal-topics", is_flag=True, help="Exclude Kafka's internal topics.")
 @options.connection
 @options.output
 @options.gathered(request=OffsetsRequest)
 def command(admin: Admin, request: OffsetsRequest) -> Report:
-    """Show the offset of each partition: its end, its start, or that at a time."""
+    """Show the latest or earliest offset of each partition, or its offset at a timestamp."""
     try:
         return _get_offsets(admin, request)
     except Failure as failure:
@@ -111,7 +118,7 @@ def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
         str(key) for key, answer in answers.items() if isinstance(answer, LogPosition) and answer.offset < 0
     ]
     if without_record and position.ms >= 0:
-        print_message(f"These partitions have no record from that time or later: {few_of(without_record)}")
+        print_message(f"These partitions have no record at or after that timestamp: {few_of(without_record)}")
     rows = [
         (key, answer)
         for key in plan.sort_as_text(answers)

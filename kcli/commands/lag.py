@@ -56,25 +56,30 @@ def check_options(given: Given) -> None:
     metavar="GROUP",
     multiple=True,
     shell_complete=options.group_names,
-    help="Only this group, or those that match a regular expression; repeatable. Default: all consumer groups.",
+    help="A group ID or a regular expression; repeatable. Default: all consumer groups.",
 )
-@click.option("--topic", metavar="REGEX", shell_complete=options.topic_names, help="Only these topics.")
+@click.option(
+    "--topic",
+    metavar="REGEX",
+    shell_complete=options.topic_names,
+    help="Only topics that match this regular expression.",
+)
 @click.option("--partitions", is_flag=True, help="Show a line for each partition.")
 @click.option(
     "--interval",
     type=Seconds(0),
     default=INTERVAL_S,
     metavar="SECONDS",
-    help=f"The time between two polls; 0: poll once, without rates. Default: {INTERVAL_S:g}.",
+    help=f"The time between polls; 0 polls once and shows no throughput. Default: {INTERVAL_S:g}.",
 )
 @click.option("--watch", is_flag=True, help="Repeat until Ctrl-C.")
-@click.option("--times", type=click.IntRange(1), metavar="N", help="With --watch: end after so many tables.")
-@click.option("--max-lag", type=click.IntRange(0), metavar="N", help="Exit with 2 if a group lags by more records.")
+@click.option("--times", type=click.IntRange(1), metavar="N", help="With --watch: exit after N updates.")
+@click.option("--max-lag", type=click.IntRange(0), metavar="N", help="Exit with 2 if a group's lag exceeds N records.")
 @click.option(
     "--max-lag-seconds",
     type=Seconds(0),
     metavar="S",
-    help="Exit with 2 if the oldest unread record of a group has been waiting for longer.",
+    help="Exit with 2 if a group's oldest unread record is older than this.",
 )
 @options.connection
 @options.output
@@ -89,14 +94,13 @@ def command(
     max_lag_seconds: float | None,
     partitions: bool,
 ) -> Report:
-    """Show how far consumer groups lag behind: the number of unread records, and how long the oldest has been waiting.
+    """Show consumer lag: the number of unread records, and the age of the oldest one.
 
-    LAG counts records, without transaction markers and deleted records. Far from the end of a partition it counts
-    offsets, some of which may have no record. ">=" means that the number is incomplete: what could not be read is
-    reported.
+    LAG counts records, excluding transaction markers and deleted records. Far from the end of a partition, it counts
+    offsets, some of which may have no record. ">=" marks an incomplete count; kcli reports what it could not read.
 
-    If a group is named and stands still in a partition, this says where, how the record there differs from its
-    neighbours, and how to skip it.
+    If you specify a group and it is stuck on a record (a poison pill), kcli shows the offset, how the record differs
+    from its neighbors, and how to skip it.
     """
     if watch and not interval:
         raise Usage("Option interval has to be more than 0 if watch is used")

@@ -26,7 +26,7 @@ DIFFERENT = 2
 
 @click.group(cls=options.ToolGroup, examples=EXAMPLES)
 def command() -> None:
-    """Explain how an offset is found on disk; compare the logs of two replicas."""
+    """Trace an offset lookup on disk, or compare the logs of two replicas."""
 
 
 @command.command(
@@ -38,12 +38,14 @@ def command() -> None:
 )
 @click.argument("partition", metavar="TOPIC-PARTITION")
 @click.argument("place", metavar="OFFSET|@TIME")
-@click.option("--dir", "directory", metavar="DIR", help="A log directory. Default: those of the local cluster.")
+@click.option(
+    "--dir", "directory", metavar="DIR", help="The log directory. Default: the local cluster's log directories."
+)
 @options.output
 def explain(partition: str, place: str, directory: str | None) -> Report:
-    """Show which segment, index entry and batch lead to an offset, or to the first record from a time on.
+    """Show the segment, index entry and batch that a broker uses to look up an offset or a timestamp.
 
-    The partition may be given as the path of its folder.
+    You can also specify the partition by the path of its directory.
     """
     offset, time_ms = _parse_position(place)
     path, *others = partition_folder.find_partition(partition, directory)
@@ -78,7 +80,7 @@ def _parse_position(text: str) -> tuple[int, int | None]:
         return 0, timestamp.ms
     if not re.fullmatch(r"[0-9]{1,19}", text):
         raise Usage(
-            f"'{text}' is not an offset", "An offset is a number; a time has an @ before it: @2026-01-31T12:00."
+            f"'{text}' is not an offset", "An offset is a number. Prefix a timestamp with @: @2026-01-31T12:00."
         )
     return int(text), None
 
@@ -88,7 +90,7 @@ def _parse_position(text: str) -> tuple[int, int | None]:
 @click.argument("other", metavar="DIR")
 @options.output
 def diff(one: str, other: str) -> Report:
-    """Compare the bytes of two replicas in the offsets that both have, and show the first difference.
+    """Compare two replicas byte by byte over their common offsets, and show the first difference.
 
     The exit code is 2 if they differ. For compacted topics that is normal: brokers compact independently.
     """

@@ -20,8 +20,8 @@ JOURNAL = Journal(
     "consumer-groups",
     "journal-offsets",
     read_entry,
-    missing="The journal has no change of offsets",
-    elsewhere="Look at --bootstrap-server.",
+    missing="The journal has no offset change",
+    elsewhere="Check --bootstrap-server.",
 )
 
 

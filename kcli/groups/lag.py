@@ -119,7 +119,7 @@ def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict
             suggestion = did_you_mean(name, [group.id for group in admin.list_groups()])
             if options.is_short_form_on_terminal() and admin.describe_topics([name]):
                 raise Failure(
-                    answer.message, "That is a topic. For its groups:", command=("lag", "-t", name)
+                    answer.message, "That is a topic, not a group. To see its groups:", command=("lag", "-t", name)
                 ) from answer
             command = () if suggestion else ("groups", "--list")
             raise Failure(answer.message, suggestion or "See which groups exist:", command=command) from answer

@@ -46,24 +46,24 @@ class GroupsRequest(NamedTuple):
 
 gathered = options.gathered(scenario=ScenarioOptions, request=GroupsRequest)
 group = click.option(
-    "--group", metavar="GROUP", multiple=True, shell_complete=options.group_names, help="A group; repeatable."
+    "--group", metavar="GROUP", multiple=True, shell_complete=options.group_names, help="The group ID; repeatable."
 )
-verbose = click.option("--verbose", is_flag=True, help="Describe with more columns.")
-export = click.option("--export", is_flag=True, help="Reset: print CSV, which --from-file reads.")
+verbose = click.option("--verbose", is_flag=True, help="With --describe: show more columns.")
+export = click.option("--export", is_flag=True, help="With --reset-offsets: print the plan as CSV, for --from-file.")
 
 _to_offset = click.option("--to-offset", type=options.LONG, metavar="N", help="Reset to this offset.")
 _to_current = click.option(
-    "--to-current", is_flag=True, help="Keep the committed offsets; where there is none, reset to the end."
+    "--to-current", is_flag=True, help="Keep the committed offsets; reset partitions without one to the latest offset."
 )
 _from_file = click.option(
-    "--from-file", metavar="FILE", help="Reset to the offsets of a CSV file, as --export prints it."
+    "--from-file", metavar="FILE", help="Reset to the offsets in a CSV file, as printed by --export."
 )
-_to_earliest = click.option("--to-earliest", is_flag=True, help="Reset to the start.")
-_to_latest = click.option("--to-latest", is_flag=True, help="Reset to the end.")
+_to_earliest = click.option("--to-earliest", is_flag=True, help="Reset to the earliest offset.")
+_to_latest = click.option("--to-latest", is_flag=True, help="Reset to the latest offset.")
 _to_datetime = click.option(
     "--to-datetime",
     metavar="YYYY-MM-DDThh:mm[:ss.sss]",
-    help="Reset to a time, UTC unless a zone is added; or to -1h, now.",
+    help="Reset to a timestamp (UTC unless it has a zone), or a relative time such as -1h or now.",
 )
 scenarios_of_share_groups = together(_to_offset, _to_earliest, _to_latest, _to_current, _to_datetime, _from_file)
 scenarios = together(
@@ -71,8 +71,8 @@ scenarios = together(
     _to_earliest,
     _to_latest,
     _to_current,
-    click.option("--shift-by", type=options.LONG, metavar="N", help="Move offsets forward, or back if negative."),
-    click.option("--by-duration", metavar="PnDTnHnMnS", help="Reset to the time so long ago, e.g. PT30M."),
+    click.option("--shift-by", type=options.LONG, metavar="N", help="Shift the offsets by N, which can be negative."),
+    click.option("--by-duration", metavar="PnDTnHnMnS", help="Reset to this duration before now, such as PT30M."),
     _to_datetime,
     _from_file,
 )
@@ -89,7 +89,7 @@ def topics(name: str, help_text: str) -> Decorator:
     )
 
 
-def views(members: str = "Describe its members.", states: str = "") -> Decorator:
+def views(members: str = "Describe the group's members.", states: str = "") -> Decorator:
     """The options that choose what --describe shows. The arguments are parts of their help."""
     return together(
         click.option(
@@ -104,7 +104,7 @@ def views(members: str = "Describe its members.", states: str = "") -> Decorator
             cls=options.OptionalValue,
             bare="",
             metavar="[STATE,...]",
-            help=f"Describe its state; with --list: show states, or only groups in these{states}.",
+            help=f"Describe the group's state. With --list: show states, or filter by these states{states}.",
         ),
     )
 

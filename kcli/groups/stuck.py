@@ -147,4 +147,4 @@ def _form(data: bytes | None, headers: Headers, part: str) -> plan.Form:
 
 def _reason(failure: Failure) -> str:
     is_forbidden = isinstance(failure, Refused) and failure.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    return "this user may not read the topic" if is_forbidden else failure.message.rstrip(".")
+    return "this user has no Read permission on the topic" if is_forbidden else failure.message.rstrip(".")

@@ -23,7 +23,7 @@ V = TypeVar("V")
 
 # A request to a paused node must not take up the whole wait.
 TIMEOUTS = dict.fromkeys(("request.timeout.ms", "default.api.timeout.ms", "socket.connection.setup.timeout.ms"), "5000")
-POLLING_ADVICE = "Consumers join, rebalance and commit only while they poll: does the application run meanwhile?"
+POLLING_ADVICE = "Consumers only join, rebalance and commit while they poll. Check that the application is running."
 
 
 def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeout_s: float) -> GroupState:

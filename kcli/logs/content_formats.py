@@ -67,7 +67,7 @@ def _decoded(decode: Decode, content: bytes, description: str) -> str:
 def _number(size: int) -> Decode:
     def decode(content: bytes) -> str:
         if len(content) < size:
-            raise ValueError(f"is no number of {size} bytes: it has {len(content)}")
+            raise ValueError(f"has {len(content)} bytes, too few for a {size}-byte number")
         return str(int.from_bytes(content[:size], "big", signed=True))
 
     return decode

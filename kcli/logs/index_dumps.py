@@ -18,7 +18,7 @@ from kcli_protocol.records.batch import MAGIC
 
 LOG, INDEX = ".log", ".index"
 NO_TIMESTAMP = NO_OFFSET = -1
-IN_MEMORY = "A running kcli server keeps the newest segment's indexes in memory, and writes them when it stops."
+IN_MEMORY = "A running kcli server keeps the active segment's indexes in memory, and writes them when it stops."
 MAX_INT = 2**31 - 1
 FIRST_BATCH_BYTES = 16 << 10  # an index leads to a batch of which usually only the header is needed
 AddLine = Callable[[str, dict[str, Any]], None]  # gets a line of text, and the same as JSON values
@@ -241,7 +241,9 @@ def _batch_at(log: OpenFile, index: str, position: int, size: int) -> SegmentBat
     _check_position(log, index, position, size)
     batch = next(read_batches(log.read, min(log.size, position + size), log.path, position, FIRST_BATCH_BYTES), None)
     if batch is None:
-        raise DamagedFile(f"No whole batch of at most {size} bytes begins at position {position}", log.path, position)
+        raise DamagedFile(
+            f"No complete batch of at most {size} bytes starts at position {position}", log.path, position
+        )
     return batch
 
 

@@ -37,9 +37,11 @@ def find_segments(path: str) -> tuple[Segment, ...]:
         names = [(int(match[1]), match[0]) for match in map(_SEGMENT.fullmatch, os.listdir(path)) if match]
         segments = [(base, name, os.path.getsize(os.path.join(path, name))) for base, name in sorted(names)]
     except OSError as error:
-        raise Failure(f"{path} cannot be read: {error.strerror}", "Name the folder of a partition.") from error
+        raise Failure(f"{path} cannot be read: {error.strerror}", "Specify a partition directory.") from error
     if not segments:
-        raise Failure(f"{path} contains no segment", "Name the folder of a partition, such as /var/lib/kafka/orders-0.")
+        raise Failure(
+            f"{path} contains no log segments", "Specify a partition directory, such as /var/lib/kafka/orders-0."
+        )
     return tuple(Segment(base, os.path.join(path, name[: -len(".log")]), size) for base, name, size in segments)
 
 
@@ -63,7 +65,7 @@ def find_partition(partition: str, directory: str | None) -> tuple[str, ...]:
     if os.sep in partition or (directory is None and os.path.isdir(partition)):
         return (partition,)
     if not _PARTITION.fullmatch(partition):
-        raise Failure(f"'{partition}' is no partition", "Write its topic, a dash and its number, as in orders-0.")
+        raise Failure(f"'{partition}' is not a partition name", "Use TOPIC-PARTITION, such as orders-0.")
     if directory is not None and not os.path.isdir(directory):
         raise Failure(f"There is no directory {directory}")
     folders = [directory] if directory is not None else _of_local_cluster()
@@ -72,10 +74,10 @@ def find_partition(partition: str, directory: str | None) -> tuple[str, ...]:
         return matches
     if not folders:
         raise Failure(
-            f"There is no local cluster that could have {partition}",
-            "Name a log directory with --dir, or the folder of the partition instead of its name.",
+            f"There is no local cluster in which to look for {partition}",
+            "Specify a log directory with --dir, or pass the path of the partition directory.",
         )
-    raise Failure(f"There is no {partition} in {few_of(folders)}", "Name the log directory that has it with --dir.")
+    raise Failure(f"There is no {partition} in {few_of(folders)}", "Specify its log directory with --dir.")
 
 
 def _of_local_cluster() -> list[str]:

@@ -61,7 +61,7 @@ def test_a_record_that_the_target_refuses_is_named_and_left(broker, copy, kcli) 
     source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, max_message_bytes="1000")
     produce(broker.bootstrap, source, [*VALUES[:70], bytes(2000), *VALUES[70:]], config={"linger.ms": 500})
     data = copy(f"{source} --to-topic {target}", exit_code=1)
-    assert data["failed"][0].startswith(f"Not copied: 1 record.\n{source}-0 at offset 70: {target}-0 refuses it: ")
+    assert data["failed"][0].startswith(f"Not copied: 1 record.\n{source}-0 at offset 70: {target}-0 rejected it: ")
     assert (data["result"]["complete"], data["result"]["comparedRecords"]) == (True, 100)
     assert copy(f"{source} --to-topic {target}")["warnings"][0].endswith(f"{source}-0 at offset 70.")
     assert kcli(f"configs --alter --topic {target} --add-config max.message.bytes=9000")[2] == 0
@@ -82,7 +82,7 @@ def interrupted_copy(broker, copy, kcli) -> tuple[str, str]:
             sender.send(source, b"later", partition=0)
         sender.flush()
     failed = copy(f"{source} --to-topic {target}", exit_code=1)
-    assert failed["failed"][0].startswith(f"Cannot write to {target}-0: more than 1000 records are refused.")
+    assert failed["failed"][0].startswith(f"Cannot write to {target}-0: more than 1000 records were rejected.")
     assert kcli(f"configs --alter --topic {target} --add-config cleanup.policy=delete")[2] == 0
     return source, target
 
@@ -93,7 +93,7 @@ def test_a_copy_continues_where_the_target_refused_too_many_records(broker, copy
     continued = copy(f"{source} --to-topic {target}", exit_code=1)
     assert (continued["resumed"], continued["result"]["comparedRecords"]) == (True, 1101)
     assert [left["range"]["startOffset"] for left in continued["result"]["left"]] == [70]
-    assert continued["warnings"][0].startswith(f"Others write to {target}, too.")
+    assert continued["warnings"][0].startswith(f"Other producers are also writing to {target}.")
     copies, originals = contents(broker, target), contents(broker, source)
     assert (copies.pop(100)[2], originals.pop(70)[2]) == (b"of another producer", b"no key")
     assert copies == originals
@@ -119,7 +119,7 @@ def test_there_are_no_checksums_if_the_target_has_deleted_copies(broker, copy, k
     source, target = interrupted_copy(broker, copy, kcli)
     delete_records(broker, target, 10)
     data = copy(f"{source} --to-topic {target}", exit_code=1)
-    assert data["failed"][0] == f"The target has deleted copies again: {target}-0 from offset 0 to 9."
+    assert data["failed"][0] == f"The target has deleted copied records: {target}-0 from offset 0 to 9."
     assert (data["result"]["sourceChecksum"], data["result"]["targetChecksum"]) == (None, None)
 
 
@@ -139,7 +139,7 @@ def test_aborted_records_are_left_out_and_open_transactions_are_named(broker, co
         end(30)
     data = copy(f"{source} --to-prefix copy- --create")
     producer.abort_transaction(30)
-    assert data["warnings"][0] == f"Open transactions hold back the records of {source}-0 from offset 4 on"
+    assert data["warnings"][0] == f"Open transactions are blocking the records of {source}-0 from offset 4 on"
     assert [value for _, _, value, _ in contents(broker, f"copy-{source}")] == [b"kept"]
 
 
@@ -174,7 +174,7 @@ def test_a_topic_is_not_copied_onto_itself_through_another_address(broker, kcli)
     source = create_topic(broker.bootstrap)
     _, err, code = kcli(f"copy {source} --to-bootstrap-server localhost:{broker.port}")
     assert (err.splitlines()[0], code) == (
-        f"Topic {source} would be copied onto itself: it is a source and a target.",
+        f"Topic {source} would be copied onto itself: it is both a source and a target.",
         1,
     )
 

@@ -83,7 +83,8 @@ def test_ids_that_mean_other_schemas_are_refused_unless_the_bytes_are_wanted(sou
     produce(source.bootstrap, topic, values)
     for option in ("--dry-run", ""):
         assert copy(f"{topic} {option}", 1).startswith(
-            f"The values of {topic} name schema {schema_id}, which is another schema for {topic} at the target.\n"
+            f"The values of {topic} use schema ID {schema_id}, which is a different schema for {topic} in the target "
+            "registry.\n"
         )
     assert copy(f"{topic} --keep-schema-ids")["topics"][0]["created"]
     assert [record.value for record in target.records(topic)] == values
@@ -126,7 +127,7 @@ def test_a_schema_that_the_target_would_refuse_is_found_by_a_dry_run(source, tar
     schema_id = source.registry.register(f"{topic}-value", Schema(AVRO, '"boolean"'))
     produce(source.bootstrap, topic, [framing.prefix(schema_id) + b"\1"])
     error = copy(f"{topic} --schemas --dry-run", 1)
-    assert error.startswith(f"The target's registry refuses a schema of the copies for subject {topic}-value: ")
+    assert error.startswith(f"The target registry rejected a schema for subject {topic}-value: ")
 
 
 def test_within_one_registry_only_the_ids_of_a_context_need_to_change(source, copy) -> None:
@@ -135,6 +136,6 @@ def test_within_one_registry_only_the_ids_of_a_context_need_to_change(source, co
         schema_id = source.registry.register(f"{context}{topic}-value", avro("Pay", **{f"cents{len(context)}": "int"}))
         produce(source.bootstrap, topic, [framing.prefix(schema_id) + b"\2"])
     assert copy(f"{plain} --to-prefix backup.", to=source)["warnings"] == []
-    assert "which is another schema" in copy(f"{in_context} --to-prefix backup.", 1, to=source)
+    assert "which is a different schema" in copy(f"{in_context} --to-prefix backup.", 1, to=source)
     copy(f"{in_context} --to-prefix backup. --schemas", to=source)
     assert source.decoded(f"backup.{in_context}") == [(None, {"cents5": 1})]

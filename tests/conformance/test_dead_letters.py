@@ -135,7 +135,7 @@ def test_a_user_who_may_only_write_learns_of_refusals_from_the_broker(calls, bro
         call(f"{grant} Write --topic orders")
         result = call("dead-letters replay letters --output json")
         assert (result.returncode, reasons(json.loads(result.stdout))) == (1, dict.fromkeys((0, 2, 4), "refused"))
-        assert b"If orders is compacted, a replay may replace newer values." in result.stderr
+        assert b"If orders is compacted, a replay may overwrite newer values." in result.stderr
         call(f"{grant} Read --topic orders")
         assert values(broker, "orders") == [b"b", bytes(50_000), b"c"]
 

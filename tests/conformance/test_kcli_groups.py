@@ -60,7 +60,8 @@ def test_from_beginning_says_that_the_group_has_committed_offsets(node: Node) ->
     reset = f"kcli consumer-groups --reset-offsets --group g-{topic} --topic {topic} --to-earliest --execute"
     assert (output.splitlines(), code) == (
         [
-            f"Group g-{topic} continues at its committed offsets: --from-beginning is for groups without offsets.",
+            f"Group g-{topic} resumes from its committed offsets: "
+            "--from-beginning only applies to groups without offsets.",
             f"To read all records again: {reset} --bootstrap-server {node.bootstrap}",
             "Processed a total of 0 messages",
         ],

@@ -158,7 +158,7 @@ def test_json_schema_in_both_directions(shop):
 
     typed = '{"value": {"price": -1}}\n{"value": {"price": 0.5}}\n'
     _, err, code = shop.kcli("console-producer --schema topic --input json --skip-message-on-error", stdin=typed)
-    assert (err, code) == ("Line 1: value.price: -1 is less than the minimum of 0 (left out)\n", 0)
+    assert (err, code) == ("Line 1: value.price: -1 is less than the minimum of 0 (skipped)\n", 0)
     deserializer = JSONDeserializer(None, schema_registry_client=shop.registry)
     assert deserializer(shop.records()[-1].value, shop.context()) == {"price": 0.5}
 
@@ -186,9 +186,7 @@ def test_a_subject_reads_values_without_an_id(shop):
     shop.send((None, b"\x06ann", [("order", b"4711")]))
     out, err, _ = shop.kcli(f"console-consumer {ALL} --schema topic --grep 4711 --grep", '"name": "ann"')
     assert out == '{"name":"ann"}\n'
-    assert err.endswith(
-        "1 record matches. The text is in a header of 1 record; to print that, too: -f '%k %h %s\\n'.\n"
-    )
+    assert err.endswith("1 record matches. The match is in a header of 1 record; to print it, use -f '%k %h %s\\n'.\n")
 
 
 def test_a_value_without_a_schema_is_named_also_in_a_batch_of_its_own(shop):

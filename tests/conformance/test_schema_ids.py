@@ -51,7 +51,7 @@ def test_a_producer_sends_no_former_schema_id_to_a_replaced_topic(cluster):
         until(lambda: consume(cluster.bootstrap, "t"), SECONDS, "the first record")
         start_over(cluster, "age")
         _, err = producer.communicate(b'{"price":101}\n', SECONDS)
-    assert (producer.returncode, b"Topic t was deleted and created again" in err) == (1, True)
+    assert (producer.returncode, b"Topic t was deleted and recreated" in err) == (1, True)
     assert consume(cluster.bootstrap, "t") == []
 
 
@@ -67,13 +67,13 @@ def test_a_printed_record_that_means_something_else_at_its_target_gets_one_warni
 
     assert warnings(lines) == []
     start_over(cluster, "age")
-    keeps_id = "Warning: the value of line 1 keeps its schema id 1, "
+    keeps_id = "Warning: the value of line 1 keeps its schema ID 1, "
     assert warnings(lines) == [
         keeps_id + 'so consumers of this cluster read it as {"age":100}, not as its value_decoded.'
     ]
     assert warnings(lines.replace(b"price", b"age"), "--schema", "t-value") == []
     assert warnings(lines, "--command-property", "schema.registry.url=") == [
-        keeps_id + "and no schema registry is known to check what that id means in this cluster."
+        keeps_id + "and no schema registry is configured to check what that ID means in this cluster."
     ]
     cluster.reset()
     assert warnings(lines) == [keeps_id + "and cannot be decoded with this cluster's registry."]

@@ -62,7 +62,7 @@ DEPRECATED = {
 NUMBER_FORMATS, TEXT_FORMATS = ("int", "long", "double"), (None, "auto", "text", "bytes", "uuid")
 # These records are held in memory until the search ends.
 MAX_NEWEST = 1_000_000
-GROUP_ADVICE = "A group starts at its committed offsets, and reads on without an end."
+GROUP_ADVICE = "A group consumer starts at its committed offsets, and has no end position."
 
 
 class ConsumerRequest(NamedTuple):
@@ -141,7 +141,7 @@ def _check_offsets(first: int | None, end: int | None) -> None:
         if offset is not None and offset < 0:
             raise Setup(f"{option} {offset} is not an offset", f"For the last records: --offset {offset}")
     if first is not None and end is not None and first >= end:
-        raise Setup(f"--from-offset {first} is not before --until-offset {end}", "No record can be between them.")
+        raise Setup(f"--from-offset {first} is not before --until-offset {end}", "The range is empty.")
 
 
 def _group(request: ConsumerRequest) -> str | None:
@@ -171,60 +171,66 @@ def _group(request: ConsumerRequest) -> str | None:
     examples=EXAMPLES,
     purpose="This tool helps to read data from Kafka topics and outputs it to standard output.",
 )
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to read.")
+@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume.")
 @click.option(
-    "--include", metavar="REGEX", shell_complete=options.topic_names, help="The topics to read, including new ones."
+    "--include",
+    metavar="REGEX",
+    shell_complete=options.topic_names,
+    help="Consume all topics that match this regular expression, including new ones.",
 )
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
-@click.option("--partition", type=INT, metavar="N", help="The only partition to read. Default: all.")
+@click.option("--partition", type=INT, metavar="N", help="Consume only this partition. Default: all.")
 @click.option(
     "--offset",
     metavar="OFFSET",
-    help="Where to start: earliest (beginning), latest (end), a number; -N for the last N records; @TIME (UTC unless "
-    "a zone is added, ms, or -5m for five minutes ago) for records from a time on, in each partition. Default: latest.",
+    help="Where to start in each partition: earliest (beginning), latest (end), an offset, -N for the last N records, "
+    "or @TIME (UTC unless it has a zone; epoch milliseconds; or -5m for five minutes ago). Default: latest.",
 )
-@click.option("--last", type=LONG, metavar="N", help="Print the last N records of each partition, and end.")
+@click.option("--last", type=LONG, metavar="N", help="Print the last N records of each partition, and exit.")
 @click.option(
     "--newest",
     type=click.IntRange(1, MAX_NEWEST),
     metavar="N",
-    help="Print the N newest matching records of the whole topic, and end.",
+    help="Print the N newest matching records of the whole topic, and exit.",
 )
 @click.option("--follow", is_flag=True, help="After --last or --newest, continue with new records.")
 @click.option("--from-beginning", is_flag=True, help="Start at the first record.")
 @click.option(
-    "--since", metavar="TIME", help=f"Start at the first record of this time or later: {timestamps.EXAMPLES}."
+    "--since", metavar="TIME", help=f"Start at the first record at or after this time: {timestamps.EXAMPLES}."
 )
 @click.option(
     "--until",
     metavar="TIME",
-    help="Stop before the first record of this time or later; latest: at the end of the log as it was at the start. "
-    "Alone, it reads from the first record.",
+    help="Stop before the first record at or after this time; latest stops at the current end offsets. "
+    "Without a start option, reads from the beginning.",
 )
 @click.option("--from-offset", type=LONG, metavar="N", help="Start at this offset or the next one, in each partition.")
 @click.option(
     "--until-offset",
     type=LONG,
     metavar="N",
-    help="Stop before this offset in each partition, or at its end. Alone, it reads from the first record.",
+    help="Stop before this offset in each partition, or at its end. Without a start option, reads from the beginning.",
 )
 @shared.ends
 @click.option("--isolation-level", metavar="LEVEL", help="read_committed or read_uncommitted (default).")
 @range_options.filters
-@shared.printing_options("Also Offsets-, GroupMetadata-, TransactionLogMessageFormatter and others of Kafka.")
-@click.option("--skip-message-on-error", is_flag=True, help="Leave out records that cannot be printed.")
+@shared.printing_options(
+    "One of Kafka's formatters, such as OffsetsMessageFormatter, GroupMetadataMessageFormatter or "
+    "TransactionLogMessageFormatter."
+)
+@click.option("--skip-message-on-error", is_flag=True, help="Skip records that cannot be formatted.")
 @click.option(
     "--group",
     metavar="GROUP",
     shell_complete=options.group_names,
-    help="Read as a member of this group, and commit the printed records.",
+    help="Join this consumer group, and commit the offsets of printed records.",
 )
 @shared.client
 @click.option("--consumer.config", "consumer_config", metavar="FILE", help="Deprecated: --command-config.")
 @click.option("--enable-systest-events", is_flag=True, help="Print shutdown_complete at the end.")
 @options.gathered(formats=FormatOptions, printing=PrintingOptions, request=ConsumerRequest)
 def command(request: ConsumerRequest) -> int:
-    """Print the records of a topic."""
+    """Consume records from a topic, and print them."""
     _check_offsets(request.from_offset, request.until_offset)
     range_options.check_last(request.last)
     group = _group(request)

@@ -82,7 +82,8 @@ class MemberReader(TaskReader):
         scope = ("--all-topics",) if topic is None else ("--topic", topic)
         self._warn(
             Failure(
-                f"Group {group} continues at its committed offsets: --from-beginning is for groups without offsets.",
+                f"Group {group} resumes from its committed offsets: "
+                "--from-beginning only applies to groups without offsets.",
                 "To read all records again:",
                 command=("consumer-groups", "--reset-offsets", "--group", group, *scope, "--to-earliest", "--execute"),
             )

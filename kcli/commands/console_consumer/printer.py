@@ -162,8 +162,8 @@ class Printer:
 
 def _unprintable(failure: Failure, topic: str, partition: int, record: Record) -> UnprintableRecord:
     position = f"{topic}-{partition} at offset {record.offset}"
-    return UnprintableRecord(failure.message, f"It is the record of {position}. --skip-message-on-error leaves it out.")
+    return UnprintableRecord(failure.message, f"The record is in {position}. --skip-message-on-error skips it.")
 
 
 def _skipped(failure: Failure, topic: str, partition: int, record: Record) -> str:
-    return f"Skipped the record of {topic}-{partition} at offset {record.offset}: {failure.message}"
+    return f"Skipped the record in {topic}-{partition} at offset {record.offset}: {failure.message}"

@@ -57,7 +57,7 @@ class ReadRange:
         self._until_end, self._committed = until_end, committed
         self._time_ms = parse_time(start.when, offset_option="--from-offset") if start.when else 0
         if self._end_ms is not None and self._time_ms > self._end_ms:
-            raise Setup(f"The start {start.when} is after --until {until_time}", "No record can be between them.")
+            raise Setup(f"The start {start.when} is after --until {until_time}", "The range is empty.")
         self._key = key if until_end else None
         self.key_partitions: set[TopicPartition] = set()  # those that are read first
         self._others_wait = False

@@ -73,7 +73,10 @@ class TaskReader(ConsoleReader):
         if not task.filter.selects_all:
             lines.append(self.printer.searched.summary(count, self._coverage(), is_limited=self.printer.remaining <= 0))
             if not count and (last := task.range.last_count):
-                lines.append(f"--last filters the end of each partition. For the last matches, use --newest {last}.")
+                lines.append(
+                    "--last only searches the last records of each partition. "
+                    f"For the newest matches, use --newest {last}."
+                )
         return lines
 
     def _coverage(self) -> Coverage:

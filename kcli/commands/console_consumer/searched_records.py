@@ -62,16 +62,16 @@ class SearchedRecords:
         searched = f"Searched {count_of(self._count, 'record')} of {partitions}"
         if self._first_ms <= self._last_ms:
             first, last = (format_utc(int(ms), "seconds") for ms in (self._first_ms, self._last_ms))
-            searched += f", written from {first} to {last}"
+            searched += f", with timestamps from {first} to {last}"
         sentences = [f"{searched}: {count_of(matches, 'record')} {'matches' if matches == 1 else 'match'}."]
         if self.hidden_matches:
             places = " and ".join(
                 f"in {part} of {count_of(count, 'record')}" for part, count in self.hidden_matches.items()
             )
-            sentences.append(f"The text is {places}; to print that, too: -f '%k %h %s\\n'.")
+            sentences.append(f"The match is {places}; to print it, use -f '%k %h %s\\n'.")
         if coverage.first:
             names = partition_names(sorted(coverage.first))
-            sentences.append(f"Read first, because the default partitioner puts this key there: {names}.")
+            sentences.append(f"Searched first, because the default partitioner assigns this key there: {names}.")
         if coverage.skips_older:
             sentences.append("Older records were not searched.")
         if is_limited:
@@ -79,10 +79,10 @@ class SearchedRecords:
         elif unfinished := sorted({*coverage.unfinished} - {*coverage.leaderless}):
             sentences.append(f"The search ended early. Not searched to the end: {partition_names(unfinished)}.")
         if coverage.leaderless:
-            sentences.append(f"Skipped for lack of a leader: {partition_names(sorted(coverage.leaderless))}.")
+            sentences.append(f"Skipped offline partitions: {partition_names(sorted(coverage.leaderless))}.")
         if coverage.deleted:
             offsets, names = sum(coverage.deleted.values()), partition_names(sorted(coverage.deleted))
             sentences.append(
-                f"Skipped because records were deleted meanwhile: {count_of(offsets, 'offset')} of {names}."
+                f"Skipped because records were deleted during the search: {count_of(offsets, 'offset')} of {names}."
             )
         return " ".join(sentences)

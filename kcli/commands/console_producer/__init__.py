@@ -106,7 +106,7 @@ def check_options(given: Given) -> None:
         if given.has(new) and given.has(old) and new != "batch-size":
             raise Usage(f"Options --{new} and --{old} cannot be specified together.")
     if given.has("ignore-partitions") and given.values("input")[-1:] != ["json"]:
-        raise Usage("--ignore-partitions goes with --input json")
+        raise Usage("--ignore-partitions requires --input json")
     given.exclude(("value", "file", "null"))
     given.forbid("partition", "ignore-partitions")
     if given.has("null") and not given.has("key"):
@@ -124,47 +124,60 @@ def check_options(given: Given) -> None:
     examples=EXAMPLES,
     purpose="This tool helps to read data from standard input and publish it to Kafka.",
 )
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to write to.")
+@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to produce to.")
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @click.option("--key", metavar="TEXT", help="The key of every record. Default: none.")
 @click.option("--header", metavar="NAME=VALUE", multiple=True, help="A header of every record; repeatable.")
 @click.option(
-    "--partition", type=click.IntRange(0), metavar="N", help="The partition of every record. Default: by the key."
+    "--partition",
+    type=click.IntRange(0),
+    metavar="N",
+    help="The partition of every record. Default: chosen by the partitioner.",
 )
-@click.option("--value", metavar="TEXT", help="Send one record with this value, instead of standard input.")
+@click.option("--value", metavar="TEXT", help="Send one record with this value, instead of reading standard input.")
 @click.option("--file", metavar="FILE", help="Send one record whose value is this whole file.")
-@click.option("--null", is_flag=True, help="Send one record without a value: a tombstone for --key.")
-@click.option("--sync", is_flag=True, help="Wait for each record before the next is read.")
+@click.option("--null", is_flag=True, help="Send a tombstone (a null value) for --key.")
+@click.option("--sync", is_flag=True, help="Wait for each record to be acknowledged before sending the next.")
 @click.option(
     "--compression-codec",
     cls=options.OptionalValue,
     bare="gzip",
     metavar="[CODEC]",
-    help="none, gzip (without a value), snappy, lz4 or zstd. Default: none.",
+    help="none, gzip (if CODEC is omitted), snappy, lz4 or zstd. Default: none.",
 )
 @click.option(
-    "--request-required-acks", metavar="ACKS", help="Which replicas must have a record: 0, 1, -1 or all. Default: -1."
+    "--request-required-acks", metavar="ACKS", help="The required acknowledgments (acks): 0, 1, -1 or all. Default: -1."
 )
 @click.option("--batch-size", type=INT, metavar="BYTES", help="The maximum size of a batch. Default: 16384.")
-@click.option("--timeout", type=LONG, metavar="MS", help="How long a batch waits for more records. Default: 1000.")
-@click.option("--message-send-max-retries", type=INT, metavar="N", help="Retries of a batch. Default: 3.")
-@click.option("--retry-backoff-ms", type=LONG, metavar="MS", help="The wait before a retry. Default: 100.")
-@click.option("--request-timeout-ms", type=INT, metavar="MS", help="How long a response may take. Default: 1500.")
+@click.option(
+    "--timeout", type=LONG, metavar="MS", help="How long a batch waits for more records (linger.ms). Default: 1000."
+)
+@click.option(
+    "--message-send-max-retries", type=INT, metavar="N", help="The maximum number of retries per batch. Default: 3."
+)
+@click.option("--retry-backoff-ms", type=LONG, metavar="MS", help="The backoff before a retry. Default: 100.")
+@click.option("--request-timeout-ms", type=INT, metavar="MS", help="The request timeout. Default: 1500.")
 @click.option(
     "--max-block-ms", type=LONG, metavar="MS", help="How long to wait for metadata or memory. Default: 60000."
 )
 @click.option(
-    "--max-memory-bytes", type=LONG, metavar="BYTES", help="The memory for unsent records. Default: 33554432."
+    "--max-memory-bytes",
+    type=LONG,
+    metavar="BYTES",
+    help="The buffer size for unsent records (buffer.memory). Default: 33554432.",
 )
 @click.option("--metadata-expiry-ms", type=LONG, metavar="MS", help="How often to refresh metadata. Default: 300000.")
-@click.option("--socket-buffer-size", type=INT, metavar="BYTES", help="The send buffer. Default: the system's.")
+@click.option(
+    "--socket-buffer-size", type=INT, metavar="BYTES", help="The TCP send buffer size. Default: the system's."
+)
 @click.option("--max-partition-memory-bytes", type=INT, metavar="BYTES", help="Deprecated: --batch-size.")
 @click.option(
     "--reader-property",
     multiple=True,
     metavar="KEY=VALUE",
     shell_complete=options.setting_names("reader"),
-    help="How lines are read; repeatable: parse.key, key.separator (a tab), parse.headers, headers.delimiter (a tab), "
+    help="A line reader property; repeatable: "
+    "parse.key, key.separator (a tab), parse.headers, headers.delimiter (a tab), "
     "headers.separator (,), headers.key.separator (:), null.marker, ignore.error, line.ending (lf, which keeps all "
     "other bytes, or crlf; default: either of them, or a carriage return).",
 )
@@ -172,25 +185,26 @@ def check_options(given: Given) -> None:
     "--input",
     type=click.Choice(["text", "json"]),
     default="text",
-    help="json: each line is a record, as console-consumer --output json prints it, or with only some of these fields. "
+    help="json: each line is a record in the format of console-consumer --output json; most fields are optional. "
     "Default: text.",
 )
-@click.option("--ignore-partitions", is_flag=True, help="With --input json: choose the partitions anew.")
+@click.option(
+    "--ignore-partitions", is_flag=True, help="With --input json: ignore the partition field, and use the partitioner."
+)
 @click.option(
     "--schema",
     metavar="SCHEMA",
     shell_complete=subjects_or_files,
-    help="Values are typed as JSON, and encoded with this schema of the registry: SUBJECT, SUBJECT@VERSION, an id, or "
-    "'topic' for TOPIC-value.",
+    help="Serialize JSON input with this registry schema: SUBJECT, SUBJECT@VERSION, an ID, or 'topic' for TOPIC-value.",
 )
 @format_options.declare(
-    automatic="bytes, as they are typed",
-    value_schema="The file with the schema of the values, if no registry has it: .avsc, .proto, .json.",
-    key_schema="As --schema or --value-schema, for keys. A line then begins with its key and a tab.",
+    automatic="bytes, unchanged",
+    value_schema="A schema file for values, used without a registry: .avsc, .proto or .json.",
+    key_schema="Like --schema or --value-schema, for keys. Each line must start with a key and a tab.",
 )
-@click.option("--skip-message-on-error", is_flag=True, help="Leave out invalid lines, and continue.")
+@click.option("--skip-message-on-error", is_flag=True, help="Skip invalid lines instead of stopping.")
 @click.option("--print-offsets", is_flag=True, help="Report the partition and offset of each record that was sent.")
-@click.option("--reader-config", metavar="FILE", help="A file of such properties.")
+@click.option("--reader-config", metavar="FILE", help="A file of line reader properties.")
 @click.option(
     "--line-reader", metavar="CLASS", default=LINE_READERS[0], help=f"{LINE_READERS[0]}, or one of Confluent's."
 )
@@ -199,9 +213,13 @@ def check_options(given: Given) -> None:
     multiple=True,
     metavar="KEY=VALUE",
     shell_complete=options.setting_names("client"),
-    help="One producer setting; repeatable.",
+    help="A producer config; repeatable.",
 )
-@click.option("--command-config", metavar="FILE", help="A file of producer settings (security.protocol=... and so on).")
+@click.option(
+    "--command-config",
+    metavar="FILE",
+    help="A producer properties file, for example with authentication and TLS configs.",
+)
 @click.option("--property", "old_property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --reader-property.")
 @click.option("--producer-property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --command-property.")
 @click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
@@ -209,9 +227,9 @@ def check_options(given: Given) -> None:
 @options.output
 @options.gathered(formats=FormatOptions, tuning=TuningOptions, request=ProducerRequest)
 def command(request: ProducerRequest) -> Report:
-    """Write lines of standard input to a topic.
+    """Produce each line of standard input as a record.
 
-    A dry run only checks the lines, also against their schema. It asks no broker whether it would take them.
+    A dry run only validates the lines, including against their schema. It does not check that brokers accept them.
     """
     if request.line_reader not in (*LINE_READERS, *confluent_scripts.READERS):
         raise Setup(request.line_reader, f"Choose from {', '.join((LINE_READERS[0], *confluent_scripts.READERS))}.")
@@ -259,8 +277,8 @@ def _single_value(request: ProducerRequest, settings: ProducerSettings) -> bytes
     if len(content) > settings.max_request:
         raise Setup(
             f"{request.file} is larger than max.request.size, {settings.max_request} bytes",
-            f"For a record for each line: < {shell_commands.quoted(request.file)}. "
-            "For one large record, raise it with --command-property, and max.message.bytes of the topic.",
+            f"For one record per line, use < {shell_commands.quoted(request.file)}. For one large record, increase it "
+            "with --command-property, and increase the topic's max.message.bytes.",
         )
     return content
 
@@ -309,11 +327,13 @@ def _parser(
     text_parser = plan.RecordParser({"parse.key": str("key" in encoders and request.key is None), **texts})
     if request.key is not None and (text_parser.parse_key or request.input == "json"):
         other = "parse.key=true" if text_parser.parse_key else "--input json"
-        raise Usage(f"--key gives all records one key, and {other} reads one from each line", "Leave one of them out.")
+        raise Usage(
+            f"--key sets the key of all records, but {other} reads a key from each line", "Use only one of them."
+        )
     is_single = request.value is not None or request.file is not None or request.null
     if is_single and (not text_parser.plain or request.input == "json"):
         raise Usage(
-            "--value, --file and --null give the value of one record, which is not parsed",
+            "--value, --file and --null specify a single value, which is not parsed",
             "Pass lines that have keys, headers or whole records on standard input.",
         )
     parser: plan.LineParser = text_parser

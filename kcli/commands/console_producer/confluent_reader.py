@@ -38,7 +38,7 @@ class ConfluentReader:
         """By KEY and VALUE. Raises Failure."""
         for name in UNSUPPORTED:
             if name in self._properties:
-                raise Setup(f"The property {name} is not supported", "kcli does not apply the rules of data contracts.")
+                raise Setup(f"The property {name} is not supported", "kcli does not apply data contract rules.")
         encoders = {VALUE: self._encoder(VALUE)}
         if self._flag("parse.key"):
             serializer = self._properties.get("key.serializer")

@@ -76,7 +76,7 @@ class EncodingParser:
             self._warn_once(
                 number,
                 f"the key of this tombstone has version {version} of its schema, so it does not delete records whose "
-                "keys have an earlier one.\nFor those, write it again with --key-schema SUBJECT@VERSION.",
+                "keys have an earlier one.\nTo delete those, produce it again with --key-schema SUBJECT@VERSION.",
             )
 
     def _warn_of_part(self, number: int, part: str, remark: str) -> None:
@@ -104,19 +104,21 @@ def _original_payload(part: str, printed: PrintedPart, headers: Headers) -> byte
 def encoders_of(named: FormatOptions, schema: str | None, topic: str, connection: Connection) -> dict[str, Encoder]:
     """The encoders that the options name, by KEY and VALUE. `schema` is the value of --schema. Raises Failure."""
     if schema is not None and named.value_schema is not None:
-        raise Usage("--schema names a schema of the registry, and --value-schema a file", "Leave one of them out.")
+        raise Usage(
+            "--schema specifies a registry schema, but --value-schema specifies a file", "Use only one of them."
+        )
     registered = {KEY: None if _names_file(named) else named.key_schema, VALUE: schema}
     encoders = {}
     for part, name in registered.items():
         format_name, _, message_type = named.of(part)
         if name is not None and format_name not in (None, formats.AUTOMATIC, *formats.SCHEMA_TYPES):
-            raise Usage(f"The schema {name} and --{part}-format each name a format", "Leave one of them out.")
+            raise Usage(f"The schema {name} and --{part}-format both specify a format", "Use only one of them.")
         if name is not None:
             encoders[part] = _registered_encoder(part, name, message_type, topic, connection)
             continue
         chosen = format_options.chosen_format(part, named, topic)
         if chosen.subject is not None:
-            raise Usage(f"There is no file {named.value_schema}", "For a subject of the registry, use --schema.")
+            raise Usage(f"There is no file {named.value_schema}", "For a registry subject, use --schema.")
         if chosen.name != formats.AUTOMATIC and chosen.uses_registry:
             options = "--schema SUBJECT, or --value-schema FILE" if part == VALUE else "--key-schema SUBJECT or FILE"
             raise Usage(f"--{part}-format {chosen.name} needs a schema", f"Add {options}.")
@@ -135,8 +137,8 @@ def _names_file(named: FormatOptions) -> bool:
 
 def _registered_encoder(part: str, name: str, message_type: str | None, topic: str, connection: Connection) -> Encoder:
     if part == VALUE and name.lower().endswith(tuple(formats.BY_FILE_ENDING)) and os.path.isfile(name):
-        advice = f"--value-schema {name} writes records without a registry; kcli schemas register adds it to one."
-        raise Setup(f"--schema names a subject of the registry, and {name} is a file", advice)
+        advice = f"--value-schema {name} produces without a registry; kcli schemas register registers the file."
+        raise Setup(f"--schema takes a registry subject, but {name} is a file", advice)
     registry = discovery.schema_source(connection) or discovery.require_registry(connection)
     subject, at, version = name.partition("@")
     own_name = f"{topic}-{part}{at}{version}"

@@ -44,8 +44,8 @@ class SchemaCheck:
             if problem := self._problem(part, record, fields):
                 self._reported_schemas.add((part, schema_id))
                 yield (
-                    f"Warning: the {part} of line {number} keeps its schema id {schema_id}, {problem}.\n"
-                    f"To encode {part}_decoded with a schema of this cluster's registry, add {OPTIONS[part]} SUBJECT."
+                    f"Warning: the {part} of line {number} keeps its schema ID {schema_id}, {problem}.\n"
+                    f"To encode {part}_decoded with a schema from this cluster's registry, add {OPTIONS[part]} SUBJECT."
                 )
 
     def _problem(self, part: str, record: ParsedRecord, fields: Mapping[str, Any]) -> str | None:
@@ -53,7 +53,7 @@ class SchemaCheck:
         if data is None:
             return None
         if not self._decoder.has_registry:
-            return "and no schema registry is known to check what that id means in this cluster"
+            return "and no schema registry is configured to check what that ID means in this cluster"
         decoded = decode(data, record.headers, self._topic)
         if decoded is None:
             return "and cannot be decoded with this cluster's registry"

@@ -114,7 +114,7 @@ class LineSender:
             if self._topic_identity:
                 self._topic_identity.check(metadata)
         except Replaced as replaced:
-            replaced.advice = "The id of its schema may have changed, too. Run the command again."
+            replaced.advice = "Its schema ID may also have changed. Run the command again."
             raise
 
     def check(self) -> Report:
@@ -175,9 +175,9 @@ class LineSender:
             return
         self._has_invalid_line = True
         raise Failure(
-            f"{problem}, and --output json of a producer is the format of its report: it reads no JSON. "
+            f"{problem}, but --output json only sets the format of the producer's report, not of its input. "
             "Nothing was sent.",
-            "To copy records, replace --output json by --input json.",
+            "To copy records, replace --output json with --input json.",
         )
 
     def _close_editor(self) -> None:
@@ -202,7 +202,7 @@ class LineSender:
 
     def _count_left_out(self) -> None:
         if self._invalid > MAX_REPORTED:
-            self._warn(f"{self._invalid} lines were left out.")
+            self._warn(f"{self._invalid} lines were skipped.")
 
     @property
     def _summary(self) -> str:
@@ -217,7 +217,7 @@ class LineSender:
         """Say why the run does not end yet. Called in a thread."""
         if count := self._unconfirmed:
             records = "1 record is" if count == 1 else f"{count} records are"
-            print_message(f"{records} still to be sent: waiting for a broker. Ctrl-C gives up.")
+            print_message(f"{records} still pending: waiting for a broker. Press Ctrl-C to give up.")
 
     def _stopped_exit_code(self, stopped: Stopped) -> int:
         """Report the records that were lost by a second signal; return the exit code."""
@@ -228,7 +228,7 @@ class LineSender:
     def _report_unsent(self) -> int:
         if count := self._unconfirmed:
             records = "1 record was" if count == 1 else f"{count} records were"
-            print_message(f"{records} not sent, as far as any broker has confirmed.")
+            print_message(f"{records} not acknowledged by a broker.")
         return count
 
     def _send(self, producer: Producer, lines: list[bytes]) -> None:
@@ -271,7 +271,7 @@ class LineSender:
             return True
         if self._partition is not None:
             self._has_invalid_line = True
-            raise Failure(f"Topic {self._topic} has no partition {partition}: its last is {count - 1}")
+            raise Failure(f"Topic {self._topic} has no partition {partition}: its last partition is {count - 1}")
         message = f"Line {self._line_number} is for partition {partition}, and topic {self._topic} has only {count}"
         self._reject_line(Failure(message, "--ignore-partitions lets the producer choose the partitions."))
         return False
@@ -289,7 +289,7 @@ class LineSender:
         if self._skips_invalid:
             self._invalid += 1
             if self._invalid <= MAX_REPORTED:
-                self._warn(f"{failure.message} (left out)")
+                self._warn(f"{failure.message} (skipped)")
         elif self._is_typed:
             self._warn("\n".join((f"{failure.message} (not sent)", *failure.lines[1:])))
         else:

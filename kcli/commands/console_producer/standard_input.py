@@ -41,7 +41,7 @@ def lines(
             break
         complete = splitter.feed(data)
         if is_typed and any(len(line) >= TERMINAL_LINE_BYTES for line in complete):
-            limit = f"A line has {TERMINAL_LINE_BYTES} bytes: the terminal cuts longer ones."
+            limit = f"A line has {TERMINAL_LINE_BYTES} bytes: the terminal truncates longer lines."
             notice(f"{limit} Send them from a file or a pipe.")
         yield complete
         if splitter.notice:

@@ -75,17 +75,19 @@ def check_options(given: Given) -> None:
     examples=EXAMPLES,
     purpose="This tool helps to read data from Kafka topics using share groups and outputs it to standard output.",
 )
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to read.")
+@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume.")
 @click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
 @click.option(
     "--group",
     metavar="GROUP",
     shell_complete=options.group_names,
-    help=f"The share group to join. Default: {GROUP}, which starts at the end.",
+    help=f"The share group to join. Default: {GROUP}, which starts at the latest offset.",
 )
 @shared.ends
 @click.option("--release", is_flag=True, help="Release each printed record, so that it is delivered again.")
-@click.option("--reject", is_flag=True, help="Reject each printed record, so that the group does not get it again.")
+@click.option(
+    "--reject", is_flag=True, help="Reject each printed record, so that it is not delivered to the group again."
+)
 @click.option("--reject-message-on-error", is_flag=True, help="Reject records that cannot be printed, and continue.")
 @shared.printing_options("One of Kafka's formatters.", more="print.delivery, ")
 @shared.client

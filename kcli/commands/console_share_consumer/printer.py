@@ -65,9 +65,9 @@ class SharePrinter:
                 self.count += 1  # Kafka's tool counts it, too
                 if rejects:
                     self._acknowledge(rows.key, record.offset, record.offset, REJECT)
-                    yield f"Rejected the record of {position}: {failure.message}"
+                    yield f"Rejected the record in {position}: {failure.message}"
                 else:
-                    advice = f"It is the record of {position}. --reject-message-on-error drops it for the group."
+                    advice = f"The record is in {position}. --reject-message-on-error rejects it for the whole group."
                     self._unprintable = UnprintableRecord(failure.message, advice)
                 continue
             self._queue.append(_PrintedRecord(text, rows.key, record.offset))

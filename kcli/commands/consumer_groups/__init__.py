@@ -35,10 +35,10 @@ EXAMPLES = """
 """
 ACTIONS = {
     "list": "List the groups.",
-    "describe": "Describe groups: their offsets and lag, their members (--members), their state (--state).",
+    "describe": "Describe the offsets and lag of groups, or their --members or --state.",
     "delete": "Delete groups that have no members.",
-    "reset-offsets": "Give groups without members new offsets; with --execute.",
-    "delete-offsets": "Delete the committed offsets of a group for topics.",
+    "reset-offsets": "Reset the offsets of inactive groups; a dry run unless you add --execute.",
+    "delete-offsets": "Delete a group's committed offsets for the specified topics.",
 }
 REGEX = "validate-regex"
 NO_EXECUTE = (
@@ -111,12 +111,12 @@ def _check_reset(given: Given) -> None:
     cls=options.OptionalValue,
     bare="",
     metavar="[TYPE,...]",
-    help="With --list: show types, or only groups of these: classic, consumer.",
+    help="With --list: show types, or filter by these types: classic, consumer.",
 )
 @shared.verbose
 @options.dry_run
 @click.option(
-    "--execute", is_flag=True, help="Reset: commit the new offsets; the former ones are kept (see history, undo)."
+    "--execute", is_flag=True, help="With --reset-offsets: commit the new offsets. The old ones are saved for undo."
 )
 @shared.export
 @shared.scenarios

@@ -67,7 +67,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     if not request.execute:
         for name in states:
             before = "a reset" if has_own_view else "--execute"
-            print_message(f"Group '{name}' has members. They have to be stopped before {before}.")
+            print_message(f"Group '{name}' has active members. Stop them before {before}.")
     several = request.all_groups or len(names) > 1
     # Kafka prints the heading also if all groups were refused, and scripts may rely on it.
     refused_groups: Resets = {} if confirmation.is_interactive() else dict.fromkeys(names, ())

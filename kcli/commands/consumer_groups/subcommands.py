@@ -23,7 +23,7 @@ from kcli_protocol.errors import ErrorCode
 
 history = change_history.history_command(
     JOURNAL,
-    "List the changes of offsets that were made from here.",
+    "List the offset changes made from this machine.",
     render.journal_entry,
     render.change_data,
     summary_of=render.entry_summary,
@@ -35,7 +35,7 @@ history = change_history.history_command(
 @options.output
 @own_connection
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
-    """Restore the offsets that groups had before a change: by default before the last one, if it is still in effect."""
+    """Revert an offset change. Default: the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), render.journal_entry)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"action": "undo", "change": None})
@@ -78,7 +78,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 @options.output
 @own_connection
 def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run: bool, yes: bool) -> Report:
-    """Commit the offsets of the group FROM for the group TO, which must not have members."""
+    """Copy the committed offsets of group FROM to group TO, which must be inactive."""
     if source == target:
         raise Usage(f"FROM and TO are the same group: {source}")
     lookup.describe_groups(admin, [source], {})
@@ -95,7 +95,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
         or any(key.topic == name and (numbers is None or key.partition in numbers) for name, numbers in scopes)
     }
     if not offsets:
-        raise Failure(f"The group {source} has committed nothing{' for that' if topic else ''}")
+        raise Failure(f"The group {source} has no committed offsets{' for the specified topics' if topic else ''}")
     failed: lookup.Failed = {}
     existing = lookup.existing_partitions(admin, offsets, failed)
     resets = tuple(

@@ -79,7 +79,7 @@ class CopyOptions(NamedTuple):
 
 def check_options(given: Given) -> None:
     if not any(map(given.has, TARGET_OPTIONS)):
-        raise Usage("Name the target: --to-topic NAME, --to-prefix PREFIX or --to-context NAME")
+        raise Usage("Specify the target: --to-topic NAME, --to-prefix PREFIX or --to-context NAME")
     given.forbid("to-topic", "to-prefix")
     given.forbid("follow", "until")
     given.forbid("follow", "until-offset")
@@ -97,15 +97,21 @@ def check_options(given: Given) -> None:
     "--to-topic",
     metavar="NAME",
     shell_complete=partial(options.topic_names, prefix="to"),
-    help="The target topic. Default: the source's name.",
+    help="The target topic. Default: the name of the source topic.",
 )
-@click.option("--to-prefix", metavar="PREFIX", help="Copy each topic to the one with this prefix before its name.")
+@click.option("--to-prefix", metavar="PREFIX", help="Add this prefix to each topic name to get the target topic.")
 @second_cluster.cluster_options("to", "target")
-@click.option("--create", is_flag=True, help="Create missing targets with the source's partitions and settings.")
 @click.option(
-    "--schemas", is_flag=True, help="Register the records' schemas at the target, and give the copies their ids there."
+    "--create", is_flag=True, help="Create missing target topics with the source's partition count and configs."
 )
-@click.option("--keep-schema-ids", is_flag=True, help="Copy schema ids as they are, whatever they mean at the target.")
+@click.option(
+    "--schemas",
+    is_flag=True,
+    help="Register the records' schemas in the target registry, and rewrite their schema IDs.",
+)
+@click.option(
+    "--keep-schema-ids", is_flag=True, help="Copy schema IDs unchanged, without checking the target registry."
+)
 @range_options.bounds
 @range_options.offset_bounds
 @click.option("--partition", type=INT, metavar="N", multiple=True, help="Only this partition; repeatable.")
@@ -116,10 +122,10 @@ def check_options(given: Given) -> None:
     default="read_committed",
     help="read_uncommitted also copies aborted and open transactions. Default: read_committed.",
 )
-@click.option("--follow", is_flag=True, help="Copy new records, too, until Ctrl-C.")
+@click.option("--follow", is_flag=True, help="Keep copying new records until Ctrl-C.")
 @range_options.limit_rate
-@click.option("--no-verify", is_flag=True, help="Do not read the copies back to compare them.")
-@click.option("--restart", is_flag=True, help="Copy again what earlier runs of this command have copied.")
+@click.option("--no-verify", is_flag=True, help="Do not read the target back to verify the copy.")
+@click.option("--restart", is_flag=True, help="Discard the progress of earlier runs, and copy everything again.")
 @options.dry_run
 @options.yes
 @options.connection(opened=False, defaults=DEFAULTS)
@@ -128,11 +134,11 @@ def check_options(given: Given) -> None:
 def command(connection: Connection, selection: SelectionOptions, typed: CopyOptions) -> Report:
     """Copy records with their partitions, timestamps, keys and headers, to another topic or cluster.
 
-    The same command continues an interrupted copy, and after a complete one it copies only newer records.
+    Run the same command again to resume an interrupted copy. After a complete copy, it copies only newer records.
     """
     sources = (*typed.sources, *typed.topic)
     if not sources:
-        raise Usage("Name the topics to copy: kcli copy TOPIC...")
+        raise Usage("Specify the topics to copy: kcli copy TOPIC...")
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
     decoder = record_decoder(connection)
     request = CopyRequest(

@@ -282,8 +282,8 @@ class Copier:
         for route in self._task.routes.values():
             count = len(self._source.network.topology.topics[route.source].leaders)
             if count > route.source_partitions:
-                message = f"Topic {route.source} has {count} partitions now, and had {route.source_partitions}."
-                raise Failure(message, f"For records to keep their partitions, give {route.target} as many.")
+                message = f"Topic {route.source} has grown to {count} partitions from {route.source_partitions}."
+                raise Failure(message, f"To preserve the partitioning, increase {route.target} to the same count.")
 
     def _save(self) -> None:
         state = self.state

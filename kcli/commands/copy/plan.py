@@ -82,7 +82,7 @@ def target_names(sources: Sequence[str], to_topic: str | None, to_prefix: str | 
     """The target of each source. Raises Setup."""
     names = {source: (to_prefix or "") + source if to_topic is None else to_topic for source in sources}
     if internal := sorted(set(names.values()) & set(INTERNAL_TOPICS)):
-        raise Setup(f"Only brokers write to {internal[0]}.", "Name another target with --to-topic or --to-prefix.")
+        raise Setup(f"Only brokers write to {internal[0]}.", "Specify another target with --to-topic or --to-prefix.")
     return names
 
 
@@ -93,8 +93,8 @@ def refuse_loops(sources: Mapping[str, Topic], targets: Mapping[str, Topic]) -> 
     """
     for name, target in targets.items():
         if name in sources and sources[name].id == target.id:
-            advice = "Name another topic with --to-topic or --to-prefix, or another cluster with --to-context."
-            raise Setup(f"Topic {name} would be copied onto itself: it is a source and a target.", advice)
+            advice = "Specify another topic with --to-topic or --to-prefix, or another cluster with --to-context."
+            raise Setup(f"Topic {name} would be copied onto itself: it is both a source and a target.", advice)
 
 
 def new_topic(name: str, source: Topic, settings: Sequence[Setting], brokers: int) -> NewTopic:

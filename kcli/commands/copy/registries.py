@@ -198,7 +198,7 @@ class SchemaTransfer:
         schema_id = self._register(subject, schema)
         versions = dict(self._target.subjects_of_id(schema_id, subject))
         if subject not in versions:
-            raise Failure(f"The target's registry has accepted a schema for {subject}, but does not list it.")
+            raise Failure(f"The target registry accepted a schema for {subject}, but does not list it.")
         return versions[subject]
 
 

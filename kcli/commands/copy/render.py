@@ -10,18 +10,23 @@ from kcli.errors import few_lines, few_of
 from kcli.records.ranges.offset_range import Estimate, OffsetRange, describe_size
 from kcli.text.units import count_of, format_duration, format_size
 
-CANNOT_CONTINUE = "Only the target can tell how far the interrupted copy has come. --restart copies everything again."
-NOT_READABLE = "The target may not be read: the copy is not compared, and cannot be continued after an interruption."
-TARGET_TRUNCATED = "Copies are missing there. --restart copies everything again, after the records that it still has."
-NEW_COPY = "This copy cannot be continued. The same command begins a new one, after the records that the target has."
-AFTER_DIFFERENCES = "The same command continues after these records. --from-offset and --until-offset copy them again."
-SCHEMA_CHOICES = (
-    "--schemas registers the schemas at the target, and gives the copies their ids there. "
-    "--keep-schema-ids copies the bytes as they are."
+CANNOT_CONTINUE = "Resuming the interrupted copy requires reading the target. --restart copies everything again."
+NOT_READABLE = (
+    "No Read permission on the target: the copy is not verified, and cannot be resumed after an interruption."
 )
-WITHOUT_COMPARISON = "--keep-schema-ids copies the bytes as they are, and asks no registry."
+TARGET_TRUNCATED = (
+    "The target has lost copied records. --restart copies everything again, and appends it to the remaining records."
+)
+NEW_COPY = "This copy cannot be resumed. The same command starts a new copy, and appends it to the target's records."
+AFTER_DIFFERENCES = "The same command resumes after these records. --from-offset and --until-offset copy them again."
+SCHEMA_CHOICES = (
+    "--schemas registers the schemas in the target registry, and rewrites the schema IDs. "
+    "--keep-schema-ids copies the bytes unchanged."
+)
+WITHOUT_COMPARISON = "--keep-schema-ids copies the bytes unchanged, without contacting a registry."
 NAME_TARGET_REGISTRY = (
-    "Name it: kcli context set NAME --schema-registry URL, or schema.registry.url=URL in the file of --to-config."
+    "Configure it with kcli context set NAME --schema-registry URL, or with schema.registry.url in the --to-config "
+    "file."
 )
 MAX_SHOWN = 10
 
@@ -79,64 +84,68 @@ class CopyResult(NamedTuple):
 
 def how_to_continue(*, is_restart: bool) -> str:
     command = "The same command without --restart" if is_restart else "The same command"
-    return f"{command} continues the copy, without a gap or a duplicate."
+    return f"{command} resumes the copy without gaps or duplicates."
 
 
 def after_truncation(key: TopicPartition, offset: int | None) -> str:
     start = "OFFSET" if offset is None else offset
     return (
-        "The target may have copies of the lost records. To append those that have their offsets now, add "
+        "The target may contain the lost records. To append the new records at those offsets, add "
         f"--partition {key.partition} --from-offset {start}. --restart copies everything again."
     )
 
 
 def refused_by(key: TopicPartition, reason: str) -> str:
-    return f"{key} refuses it: {reason}"
+    return f"{key} rejected it: {reason}"
 
 
 def too_many_refused(key: TopicPartition, example: LeftRecords, limit: int) -> tuple[str, str]:
     return (
-        f"Cannot write to {key}: more than {limit} records are refused. {_left_line(example)}",
-        f"Change the settings of {key.topic}, so that it accepts them.",
+        f"Cannot write to {key}: more than {limit} records were rejected. {_left_line(example)}",
+        f"Change the configs of {key.topic} so that it accepts them.",
     )
 
 
 def left_earlier(left: Sequence[LeftRecords]) -> str:
-    return f"The last run could not copy these records, and they are not tried again: {few_of([*map(_place, left)])}."
+    return f"The last run could not copy these records, and they will not be retried: {few_of([*map(_place, left)])}."
 
 
 def copies_deleted(ranges: Sequence[OffsetRange]) -> str:
-    return f"The target has deleted copies again: {few_of(ranges)}."
+    return f"The target has deleted copied records: {few_of(ranges)}."
 
 
 def schema_differs(use: SchemaUse, target: str, *, is_missing: bool) -> str:
     problem = (
-        "which the target's registry does not have"
+        "which is not in the target registry"
         if is_missing
-        else f"which is another schema for {target} at the target"
+        else f"which is a different schema for {target} in the target registry"
     )
-    return f"The {use.part}s of {use.topic} name schema {use.schema_id}, {problem}."
+    return f"The {use.part}s of {use.topic} use schema ID {use.schema_id}, {problem}."
 
 
 def schema_refused(subject: str, reason: str) -> tuple[str, str]:
     return (
-        f"The target's registry refuses a schema of the copies for subject {subject}: {reason}",
-        "Copy to another topic, or change the compatibility level or your rights for that subject.",
+        f"The target registry rejected a schema for subject {subject}: {reason}",
+        "Copy to another topic, or change the compatibility level or your permissions for that subject.",
     )
 
 
 def not_compared(reason: str) -> str:
-    return f"The schema ids of the records cannot be compared with those at the target: {reason}"
+    return f"The records' schema IDs cannot be checked against the target registry: {reason}"
 
 
 def not_schemas(topic: str, part: str) -> str:
-    return f"Some {part}s of {topic} begin like a schema id, but fit no schema of the source: they keep their bytes."
+    return (
+        f"Some {part}s of {topic} appear to start with a schema ID, but match no source schema. "
+        "They are copied unchanged."
+    )
 
 
 def registry_unknown(topic: str, side: str) -> str:
     return (
-        f"Records of {topic} seem to name schemas, and no schema registry is known for the {side}: their ids are "
-        "copied as they are, and may mean other schemas at the target. If both contexts name one, --schemas maps them."
+        f"Records of {topic} appear to have schema IDs, but no schema registry is configured for the {side}. The IDs "
+        "are copied unchanged, and may mean different schemas in the target cluster. "
+        "To map them, configure both registries and add --schemas."
     )
 
 
@@ -147,12 +156,12 @@ def few_sentences(sentences: Sequence[str]) -> str:
 def by_key(route: Route) -> str:
     return (
         f"{route.source} has {count_of(route.source_partitions, 'partition')} and {route.target} has "
-        f"{route.target_partitions}: keys choose the partitions, as with Kafka's default partitioner."
+        f"{route.target_partitions}: records are repartitioned by key, with Kafka's default partitioner."
     )
 
 
 def replaces_timestamps(topic: str) -> str:
-    return f"{topic} replaces the timestamps of the copies: its message.timestamp.type is LogAppendTime."
+    return f"{topic} overwrites the original timestamps: its message.timestamp.type is LogAppendTime."
 
 
 def expired(route: Route, offsets: int, retention_ms: int) -> str:
@@ -163,34 +172,37 @@ def expired(route: Route, offsets: int, retention_ms: int) -> str:
 
 
 def not_empty(topic: str) -> str:
-    return f"{topic} has records already; the copies are appended."
+    return f"{topic} is not empty; the copied records are appended."
 
 
 def copied_before(route: Route) -> str:
     return (
-        f"{route.target} ends with a record that would be copied from {route.source} again: a copy with other options "
-        "or from another machine has written it."
+        f"{route.target} ends with a record that would be copied from {route.source} again. "
+        "It was probably copied with other options or from another machine."
     )
 
 
 def settings_not_readable(source: str, target: str) -> str:
-    return f"The settings of {source} may not be described: {target} gets the defaults of its cluster."
+    return f"No permission to describe the configs of {source}: {target} gets its cluster's defaults."
 
 
 def settings_left_out(topic: str, names: Sequence[str]) -> str:
-    return f"{topic} is created without settings that its cluster refuses: {', '.join(names)}."
+    return f"{topic} is created without the configs that its cluster rejects: {', '.join(names)}."
 
 
 def other_writers(topic: str) -> str:
-    return f"Others write to {topic}, too. Their records lie between the copies, and are not counted or compared."
+    return (
+        f"Other producers are also writing to {topic}. "
+        "Their records are interleaved with the copy, and are not counted or verified."
+    )
 
 
 def end_was_deleted(topic: str) -> str:
-    return f"{topic} has deleted what the interrupted run wrote last: these records are written again."
+    return f"{topic} has deleted the last records of the interrupted run: they are copied again."
 
 
 def differences(count: int, ranges: Sequence[OffsetRange]) -> str:
-    return f"In the target, {count_of(count, 'record')} of these are changed or missing: {few_of(ranges)}."
+    return f"The target has {count_of(count, 'changed or missing record')} in these ranges: {few_of(ranges)}."
 
 
 def plan_lines(plan: CopyPlan, *, dry_run: bool) -> list[str]:
@@ -237,17 +249,17 @@ def text(result: CopyResult) -> str:
 def failures(result: CopyResult) -> tuple[str, ...]:
     lines = list(result.errors)
     if result.deleted:
-        lines.append(f"Not copied, since the source had deleted them: {few_of(result.deleted)}.")
+        lines.append(f"Not copied, because the source had already deleted them: {few_of(result.deleted)}.")
     if result.left:
         lines.append(
             f"Not copied: {count_of(sum(part.offsets.length for part in result.left), 'record')}.\n"
             f"{few_sentences([*map(_left_line, result.left)])}\n"
-            "To try some again, add --partition, --from-offset and --until-offset. They are appended after the others."
+            "To retry them, add --partition, --from-offset and --until-offset. They will be appended out of order."
         )
     if result.totals.maybe_twice:
         lines.append(
-            f"Up to {count_of(result.totals.maybe_twice, 'record')} may be in the target twice: the source removed "
-            "some of those that were being written when the copy was interrupted."
+            f"Up to {count_of(result.totals.maybe_twice, 'record')} may be duplicated in the target: "
+            "the source removed records that were in flight when the copy was interrupted."
         )
     return tuple(lines)
 

@@ -251,7 +251,7 @@ class CopyRun:
                 print_message(render.not_empty(route.target))
         if consequences:
             confirmation.require_confirmation(
-                consequences, "Copy records a second time?", yes=self._request.yes, where=self._request.target.name
+                consequences, "Copy these records again?", yes=self._request.yes, where=self._request.target.name
             )
 
     def _copy(

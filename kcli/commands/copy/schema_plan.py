@@ -81,12 +81,16 @@ class SchemaPlan:
     def _plan_transfer(self) -> None:
         request = self._request
         if self._registry is None:
-            message = f"--schemas: no schema registry is known for the cluster at {request.source.connection.named}"
+            message = (
+                f"--schemas: no schema registry is configured for the cluster at {request.source.connection.named}"
+            )
             raise Setup(message, discovery.HOW_TO_NAME_ONE)
         with request.target.named_in_failures():
             target = discovery.find_registry(request.target.connection)
         if target is None:
-            message = f"--schemas: no schema registry is known for the cluster at {request.target.connection.named}"
+            message = (
+                f"--schemas: no schema registry is configured for the cluster at {request.target.connection.named}"
+            )
             raise Setup(message, render.NAME_TARGET_REGISTRY)
         schemas = SourceSchemas(self._registry, self._decoder, self._warn)
         transfer = self._transfer = SchemaTransfer(schemas, target, request.names)

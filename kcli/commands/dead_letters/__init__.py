@@ -72,26 +72,26 @@ _selecting = options.together(
         "--reason",
         metavar="TEXT",
         multiple=True,
-        help="Only letters with this text in their exception, message or stage, in any case; repeatable.",
+        help="Only records whose exception, message or stage contains this string (case-insensitive); repeatable.",
     ),
     click.option(
         "--origin",
         metavar="TOPIC",
         multiple=True,
         shell_complete=options.topic_names,
-        help="Only letters from this topic; repeatable.",
+        help="Only records that came from this topic; repeatable.",
     ),
     click.option(
         "--letter",
         metavar="PARTITION/OFFSET",
         multiple=True,
-        help="Only the letter at this place of the dead letter topic, such as 0/96; repeatable.",
+        help="Only the record at this partition and offset of the DLQ, such as 0/96; repeatable.",
     ),
     range_options.filters,
     range_options.since,
     range_options.until,
-    click.option("--origin-header", metavar="NAME", help="The header that names the origin topic, if kcli knows none."),
-    click.option("--reason-header", metavar="NAME", help="The header that names the exception, if kcli knows none."),
+    click.option("--origin-header", metavar="NAME", help="A custom header that contains the origin topic."),
+    click.option("--reason-header", metavar="NAME", help="A custom header that contains the exception."),
     options.yes,
 )
 
@@ -105,24 +105,28 @@ def check_options(given: Given) -> None:
 
 @click.command(cls=options.Tool, check=check_options, examples=REPLAY_EXAMPLES)
 @_selecting
-@click.option("--max", "max_records", type=click.IntRange(1), metavar="N", help="Replay at most so many letters.")
+@click.option(
+    "--max", "max_records", type=click.IntRange(1), metavar="N", help="The maximum number of records to replay."
+)
 @click.option(
     "--max-attempts",
     type=click.IntRange(1),
     default=MAX_ATTEMPTS,
     metavar="N",
-    help=f"Leave records that have failed after so many replays. Default: {MAX_ATTEMPTS}.",
+    help=f"Skip records that still fail after N replays. Default: {MAX_ATTEMPTS}.",
 )
-@click.option("--again", is_flag=True, help="Also send the letters that were replayed from this machine before.")
-@click.option("--overwrite", is_flag=True, help="Also send letters whose key has changed since in a compacted origin.")
+@click.option("--again", is_flag=True, help="Include records that were already replayed from this machine.")
+@click.option(
+    "--overwrite", is_flag=True, help="Replay to a compacted topic even if the key has since been updated or deleted."
+)
 @options.dry_run
 @options.connection(opened=False, defaults=DEFAULTS)
 @options.output
 @options.gathered(typed=SelectionOptions, rules=ReplayRules)
 def replay(connection: Connection, typed: SelectionOptions, rules: ReplayRules, dry_run: bool, yes: bool) -> Report:
-    """Send dead letters back to the topics and partitions that they came from.
+    """Replay DLQ records to their original topics and partitions.
 
-    Each letter is sent once: a second run leaves out what this machine has replayed. Nothing is deleted.
+    Each record is replayed once: later runs on this machine skip it. Nothing is deleted.
     """
     selection = _selection(typed, record_decoder(connection), changes=True)
     with ExitStack() as stack:
@@ -149,9 +153,9 @@ class _DeadLettersTool(options.ToolWithSubcommands):
 @options.output
 @options.gathered(typed=SelectionOptions)
 def command(connection: Connection, typed: SelectionOptions, yes: bool) -> Report:
-    """Group the records of a dead letter topic by origin, exception and stage.
+    """Summarize a dead letter queue (DLQ) by origin topic, exception and stage.
 
-    The headers of Kafka Connect, Kafka Streams, share groups, Spring and Spring Cloud Stream are known.
+    kcli understands the error headers of Kafka Connect, Kafka Streams, share groups, Spring and Spring Cloud Stream.
     """
     decoder = record_decoder(connection)
     selection = _selection(typed, decoder)
@@ -174,8 +178,8 @@ def command(connection: Connection, typed: SelectionOptions, yes: bool) -> Repor
 def _selection(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool = False) -> Selection:
     topics = [*typed.topics, *([] if typed.topic is None else [typed.topic])]
     if len(topics) != 1:
-        advice = "replay has to come first: kcli dead-letters replay TOPIC" if "replay" in topics else None
-        raise Usage("Name one dead letter topic", advice)
+        advice = "replay must come before the topic: kcli dead-letters replay TOPIC" if "replay" in topics else None
+        raise Usage("Specify one dead letter topic", advice)
     records = record_filter(
         typed.key,
         typed.key_regex,

@@ -40,7 +40,7 @@ class KeyHistory:
 
     def supersedes(self, letter: Letter, record: Record) -> bool:
         """Whether the key has got another value since the letter's record, or was deleted."""
-        assert record.key is not None, "a compacted topic refuses records without a key"
+        assert record.key is not None, "a compacted topic rejects records without a key"
         latest, offset = self._latest.get(record.key), letter.cause.offset
         if latest is None:
             # Compaction removes tombstones, too: then only a gap shows that the key was deleted.

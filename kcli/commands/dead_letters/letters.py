@@ -104,6 +104,6 @@ def _ranges_of(positions: Collection[Position], ranges: Sequence[OffsetRange]) -
         else:
             missing.append(f"{partition}/{offset}")
     if missing:
-        advice = "--letter takes the partition and offset in the dead letter topic, not those in the origin."
-        raise Failure(f"{ranges[0].topic} has no letter at {few_of(missing)}.", advice)
+        advice = "--letter takes a partition and offset in the DLQ, not in the origin topic."
+        raise Failure(f"{ranges[0].topic} has no record at {few_of(missing)}.", advice)
     return chosen

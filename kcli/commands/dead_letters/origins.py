@@ -51,7 +51,7 @@ class Origins:
         if topic not in self._partitions:
             self._partitions[topic] = 0
             if len(topic) > MAX_NAME_LENGTH or is_internal(topic):
-                self.problems[topic] = "the origin is no topic that clients can write to"
+                self.problems[topic] = "the origin is not a topic that clients can produce to"
                 return 0
             try:
                 self._partitions[topic] = len(self._cluster.partitions([topic]))
@@ -66,7 +66,7 @@ class Origins:
             with request_trace.optional_requests():
                 response = self._admin.describe_configs([resource], [POLICY, MAX_BYTES_SETTING])[resource]
             if isinstance(response, Refused):
-                self._notice(f"If {topic} is compacted, a replay may replace newer values. {response.message}")
+                self._notice(f"If {topic} is compacted, a replay may overwrite newer values. {response.message}")
                 response = ()
             values = {setting.name: setting.value or "" for setting in response}
             max_bytes = int(values[MAX_BYTES_SETTING]) if values.get(MAX_BYTES_SETTING, "").isdecimal() else None

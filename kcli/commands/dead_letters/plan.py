@@ -40,9 +40,7 @@ def parse_positions(texts: Iterable[str]) -> frozenset[Position]:
     for text in texts:
         match = re.fullmatch(r"\s*([0-9]{1,9})\s*[/:]\s*([0-9]{1,18})\s*", text)
         if match is None:
-            raise Usage(
-                f"--letter {text} is not the place of a letter", "Write its partition and offset: --letter 0/96"
-            )
+            raise Usage(f"--letter {text} is not a partition and offset", "For example: --letter 0/96")
         positions.add((int(match[1]), int(match[2])))
     return frozenset(positions)
 
@@ -95,8 +93,8 @@ def group_letters(letters: Iterable[tuple[Letter, bool]]) -> list[LetterGroup]:
         key = letter.cause.origin or "", letter.cause.exception or "", letter.cause.stage or ""
         if key not in groups:
             if len(groups) == MAX_GROUPS:
-                message = f"The letters have more than {MAX_GROUPS} different origins and reasons."
-                raise Failure(message, "Choose some of them with --since, --origin or --reason.")
+                message = f"The DLQ has more than {MAX_GROUPS} different origins and reasons."
+                raise Failure(message, "Filter the records with --since, --origin or --reason.")
             groups[key] = LetterGroup(letter)
         groups[key].add(letter, is_replayed=is_replayed)
     return [groups[key] for key in sorted(groups, key=lambda key: (-groups[key].count, key))]

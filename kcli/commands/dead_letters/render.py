@@ -13,9 +13,9 @@ from kcli.text.units import count_of
 
 MAX_SHOWN_GROUPS, MAX_SHOWN_CHARACTERS = 20, 200  # in the text
 MAX_LISTED = 1_000  # letters that are left for one reason
-UNKNOWN_HEADERS = "No known header names the origin of some letters. If yours do: --origin-header NAME."
-CONTINUE = "The same command sends the others, and none of these again."
-STARTS_OVER = "With --again, another run starts at the first letter."
+UNKNOWN_HEADERS = "Some records have no known origin header. If you use a custom header, add --origin-header NAME."
+CONTINUE = "Run the same command to replay the remaining records, without duplicates."
+STARTS_OVER = "With --again, the next run starts from the first record."
 
 
 class Example(NamedTuple):
@@ -33,7 +33,7 @@ class Reason(NamedTuple):
     is_failure: bool = True
 
 
-NO_ORIGIN = Reason("no-origin", "no header names the origin. If yours do: --origin-header NAME")
+NO_ORIGIN = Reason("no-origin", "no known header contains the origin. For a custom header, add --origin-header NAME")
 OWN_ORIGIN = Reason("bad-origin", "the origin is the dead letter topic itself")
 
 
@@ -42,12 +42,16 @@ def bad_origin(problem: str) -> Reason:
 
 
 def no_original(origin: str, *, is_readable: bool) -> Reason:
-    problem = "no longer has the record, or the headers do not say which it is" if is_readable else "may not be read"
-    return Reason("no-original", f"there is no value, and {origin} {problem}")
+    problem = (
+        f"{origin} no longer has the original record, or the headers do not identify it"
+        if is_readable
+        else f"this user has no Read permission on {origin}"
+    )
+    return Reason("no-original", f"there is no value, and {problem}")
 
 
 def younger_original(origin: str) -> Reason:
-    problem = "is younger than the letter: the topic may have been deleted and created again"
+    problem = "is newer than the DLQ record: the topic may have been recreated"
     return Reason("no-original", f"there is no value, and the record at that offset of {origin} {problem}")
 
 
@@ -56,7 +60,7 @@ def unreadable(problem: str) -> Reason:
 
 
 def refused(origin: str, problem: str) -> Reason:
-    return Reason("refused", f"{origin} refuses the record. {printable(problem).rstrip('.')}")
+    return Reason("refused", f"{origin} rejects the record. {printable(problem).rstrip('.')}")
 
 
 def too_large(origin: str, max_bytes: int) -> Reason:
@@ -73,7 +77,7 @@ def superseded(origin: str) -> Reason:
 
 
 def maybe_superseded(origin: str) -> Reason:
-    problem = "cannot be read to see whether the key has a newer value"
+    problem = "cannot be read to check whether the key has a newer value"
     return Reason("superseded", f"{origin} is compacted, and {problem}. To send it anyway: --overwrite")
 
 

@@ -73,7 +73,7 @@ class Replay:
             self._journal.save()
         if confirmation.is_interactive() and not self._yes and (preview := self._preview()).sent:
             self._bar.clear()
-            question = "Every consumer of these topics will get the records again. Replay them?"
+            question = "Every consumer of these topics will receive the records again. Replay them?"
             confirmation.confirm_plan(render.replay_lines(preview), question, yes=False)
             self._newer_values.look_again()
         guard.approve_change()
@@ -110,7 +110,9 @@ class Replay:
             arrived = self._delivery.read_back(starts)
         except Failure as failure:
             if not self._rules.again:
-                failure.advice = "An interrupted replay may have written there. --again sends all chosen letters."
+                failure.advice = (
+                    "An interrupted replay may have produced to this topic. --again replays all selected records."
+                )
                 raise
             arrived = {}
         self._journal.end_write(letter for key in arrived for letter in pending[key].letters[: arrived[key].count])

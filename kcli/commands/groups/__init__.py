@@ -46,11 +46,11 @@ def check_options(given: Given) -> None:
 @click.option("--list", is_flag=True, expose_value=False, help="List the groups.")
 @click.option("--group-type", metavar="TYPE", help="Only groups of this type: classic, consumer, share, streams.")
 @click.option(
-    "--state", cls=options.OptionalValue, bare="", metavar="[STATE,...]", help="Show states, or only groups in these."
+    "--state", cls=options.OptionalValue, bare="", metavar="[STATE,...]", help="Show states, or filter by these states."
 )
 @click.option("--protocol", metavar="TEXT", help="Only groups of this protocol type.")
 @click.option(
-    "--consumer", is_flag=True, help="Only consumer groups, of both protocols, and groups that only commit offsets."
+    "--consumer", is_flag=True, help="Only consumer groups (either protocol), including those that only commit offsets."
 )
 @click.option("--share", is_flag=True, help="Only share groups.")
 @click.option("--streams", is_flag=True, help="Only streams groups.")

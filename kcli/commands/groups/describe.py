@@ -19,11 +19,11 @@ EXAMPLES = """
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
 @shared.group
-@click.option("--members", is_flag=True, help="Show the members, instead of the partitions.")
+@click.option("--members", is_flag=True, help="Show members instead of partitions.")
 @options.output
 @own_connection
 def describe(admin: Admin, group: tuple[str, ...], members: bool) -> Report:
-    """Show the state, offsets and lag of groups of any type. Without a name, of all groups."""
+    """Show the state, offsets and lag of groups of any type. Default: all groups."""
     missing: lookup.Failed = {}
     listed = admin.list_groups(missing)
     types = overview.types_of_groups(listed, group or [listing.id for listing in listed])

@@ -35,9 +35,9 @@ def check_options(given: Given) -> None:
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
 @click.option("--group", metavar="GROUP", shell_complete=options.group_names, help="The group.")
-@click.option("--to", metavar="TIME", help=f"Where the group continues: {CHOICES}.")
-@click.option("--to-offset", type=LONG, metavar="N", help="Continue at this offset in each partition.")
-@click.option("--shift-by", type=LONG, metavar="N", help="Move the offsets forward, or back if N is negative.")
+@click.option("--to", metavar="TIME", help=f"The position to reset to: {CHOICES}.")
+@click.option("--to-offset", type=LONG, metavar="N", help="Reset to this offset in each partition.")
+@click.option("--shift-by", type=LONG, metavar="N", help="Shift the offsets by N, which can be negative.")
 @shared.topics("topic", "Only this topic, or some of its partitions; repeatable. Default: all topics of the group.")
 @options.dry_run
 @options.yes
@@ -53,7 +53,7 @@ def reset(
     dry_run: bool,
     yes: bool,
 ) -> Report:
-    """Give a group without members new offsets. On a terminal, this shows what it skips or repeats, and asks."""
+    """Reset the offsets of an inactive group. On a terminal, kcli previews the effect and asks for confirmation."""
     if to is not None:
         target = _target(to)
     else:

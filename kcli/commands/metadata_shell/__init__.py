@@ -29,7 +29,9 @@ def check_options(given: Given) -> None:
 
 
 @click.command(cls=argparse4j.Tool, check=check_options, examples=EXAMPLES)
-@click.option("--snapshot", "-s", metavar="FILE", help="A snapshot (.checkpoint) or a segment (.log) of the log.")
+@click.option(
+    "--snapshot", "-s", metavar="FILE", help="A snapshot (.checkpoint) or a segment (.log) of the metadata log."
+)
 @click.option(
     "--directory",
     "-d",
@@ -39,15 +41,15 @@ def check_options(given: Given) -> None:
 @click.argument("words", metavar="[COMMAND [PATH...]]", nargs=-1)
 @options.output
 def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -> Report:
-    """Browse the metadata of a cluster like files, with ls, cat, find, tree. Without a command, this starts a shell.
+    """Browse KRaft metadata like a file system, with ls, cat, find and tree. Without a command, start a shell.
 
-    Paths may contain *, ? and {a,b}. The shell also has cd, pwd, man, history, help and exit, and completes with Tab.
+    Paths may contain *, ? and {a,b}. The shell also has cd, pwd, man, history, help and exit, and tab completion.
     """
     from kcli.server_files import metadata_image, metadata_tree  # the server's code, which --help does not need
 
     output = options.output_format()
     if not words and output != "text":
-        raise Usage(f"--output {output} needs a command", "E.g. kcli metadata-shell --output json tree /image")
+        raise Usage(f"--output {output} needs a command", "For example: kcli metadata-shell --output json tree /image")
     read, path = metadata_image.load_directory, directory
     if snapshot is not None:
         read, path = metadata_image.load_file, snapshot
@@ -82,7 +84,7 @@ def _print_source(path: str) -> None:
     with suppress(Setup):  # commands that connect report problems with the contexts
         current = target.connection(None, None)
         if not default_cluster.listens_at(current.bootstrap):
-            print_message(f"Other commands use the cluster at {current.named} now.")
+            print_message(f"Other commands currently use the cluster at {current.named}.")
 
 
 def _latest_local() -> str:
@@ -93,5 +95,5 @@ def _latest_local() -> str:
     nodes = local_cluster.LocalCluster(local_cluster.default_path()).folders()
     logs = [log for node in nodes for directory in node.log_dirs if (log := metadata_image.metadata_folder(directory))]
     if not logs:
-        raise Usage(REQUIRED, "Or name a node's log directory: --directory DIR. The default is a local cluster.")
+        raise Usage(REQUIRED, "Or specify a node's log directory with --directory DIR. The default is a local cluster.")
     return max(logs, key=metadata_image.last_written)

@@ -53,7 +53,7 @@ class VerificationRequest(NamedTuple):
 def check_options(given: Given) -> None:
     given.forbid("once", "rounds")
     if (given.values("output") or ["text"])[-1] != "text" and not (given.has("once") or given.has("rounds")):
-        raise Usage("--output needs a run that ends", "Add --once or --rounds N.")
+        raise Usage("--output cannot be used with an endless run", "Add --once or --rounds N.")
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES, purpose=PURPOSE)
@@ -65,20 +65,24 @@ def check_options(given: Given) -> None:
     metavar="REGEX",
     default=".*",
     shell_complete=options.topic_names,
-    help="Only topics that match. Default: all.",
+    help="Only topics that match this regular expression. Default: all.",
 )
 @click.option(
     "--time",
     "since",
     type=options.LONG,
     metavar="TIMESTAMP",
-    help="Start at this time, in ms; -1: at the ends, -2: at the starts.",
+    help="Start at this timestamp in ms; -1: latest, -2: earliest.",
 )
 @click.option(
-    "--fetch-size", type=options.INT, default=1 << 20, metavar="BYTES", help="The maximum of a fetch from each replica."
+    "--fetch-size", type=options.INT, default=1 << 20, metavar="BYTES", help="The maximum fetch size for each replica."
 )
 @click.option(
-    "--max-wait-ms", type=options.INT, default=1000, metavar="MS", help="How long a broker waits for records."
+    "--max-wait-ms",
+    type=options.INT,
+    default=1000,
+    metavar="MS",
+    help="The maximum time that a fetch waits for records.",
 )
 @click.option(
     "--report-interval-ms",
@@ -87,8 +91,8 @@ def check_options(given: Given) -> None:
     metavar="MS",
     help="The interval between reports. Default: 30000.",
 )
-@click.option("--once", is_flag=True, help="Compare all existing records, from the start or from --time on, and end.")
-@click.option("--rounds", type=click.IntRange(1), metavar="N", help="End after N reports.")
+@click.option("--once", is_flag=True, help="Compare all existing records, from the beginning or from --time, and exit.")
+@click.option("--rounds", type=click.IntRange(1), metavar="N", help="Exit after N reports.")
 @click.option("--command-config", metavar="FILE", help="Client properties file.")
 @click.option("--command-property", metavar="KEY=VALUE", multiple=True, help="One client property; repeatable.")
 @options.output
@@ -101,7 +105,7 @@ def command(
 ) -> Report:
     """Compare the replicas of partitions: the offsets and checksums of their batches.
 
-    Intact replicas of a compacted topic may differ, because each broker compacts at its own times.
+    Healthy replicas of a compacted topic can differ, because brokers compact independently.
     """
     connection = options.connect_to(bootstrap_server, command_config, command_property)
     with options.open_admin(connection) as admin:

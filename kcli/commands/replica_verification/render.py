@@ -23,7 +23,7 @@ def difference(difference: BatchDifference) -> str:
 
 def compacted(topic: str) -> str:
     return (
-        f"Topic {topic} is compacted, and each broker compacts at its own times: intact replicas may differ. "
+        f"Topic {topic} is compacted, and brokers compact independently, so healthy replicas can differ. "
         "To compare only new records, use --time -1 and --rounds."
     )
 

@@ -19,8 +19,8 @@ SUBCOMMANDS = [read.list_, read.show, read.diff, read.check, change.register, ch
 
 @click.group(cls=options.ToolGroup, commands=SUBCOMMANDS, examples=EXAMPLES)
 def command() -> None:
-    """List, show, compare, check, register and delete the schemas of a registry.
+    """List, show, compare, check, register and delete schemas in a schema registry.
 
-    The registry is that of --schema-registry, of schema.registry.url in the client's properties, of the context, or
-    the one that a local cluster serves.
+    kcli takes the registry URL from --schema-registry, schema.registry.url in the client properties, the context, or a
+    local cluster, in that order.
     """

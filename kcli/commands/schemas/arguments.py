@@ -55,11 +55,13 @@ def _with_registry(body: Callable[..., object], find: Callable[[Connection], Rea
     @functools.wraps(with_connection)
     def with_address(schema_registry: str | None, command_property: Sequence[str], **arguments: object) -> object:
         if schema_registry is not None and not schema_registry.strip():
-            raise Usage("--schema-registry names no registry", "Is it a variable that is not set?")
+            raise Usage("--schema-registry is empty", "Is a shell variable unset?")
         address = [] if schema_registry is None else [f"{URL}={schema_registry}"]
         return with_connection(command_property=[*command_property, *address], **arguments)
 
-    help_text = f"The registry. Default: {URL} of the properties, the context's, a local cluster's."
+    help_text = (
+        f"The registry URL. Default: {URL} in the client properties, then the context's, then a local cluster's."
+    )
     return click.option("--schema-registry", metavar="URL", help=help_text)(with_address)
 
 
@@ -69,7 +71,7 @@ def subject(*, required: bool = True) -> options.Decorator:
 
 def _check_subject(ctx: click.Context, param: click.Parameter, name: str | None) -> str | None:
     if name is not None and (not name.strip() or name in (".", "..")):
-        raise Usage(f"'{name}' is not the name of a subject", "Is it a variable that is not set?")
+        raise Usage(f"'{name}' is not a valid subject name", "Is a shell variable unset?")
     if name is not None and not spelling.is_text(name):
         raise Usage(f"The subject {spelling.escaped(name)} is not UTF-8")
     return name
@@ -91,7 +93,7 @@ def schema_file(*, required: bool = True) -> options.Decorator:
             file: str | None, schema_type: str | None, reference: Sequence[str], **arguments: object
         ) -> object:
             if file is None and (schema_type or reference):
-                raise Usage("--type and --reference go with a FILE")
+                raise Usage("--type and --reference require a FILE")
             return body(file=None if file is None else SchemaFile(file, schema_type, reference), **arguments)
 
         return options.together(
@@ -100,15 +102,15 @@ def schema_file(*, required: bool = True) -> options.Decorator:
                 "--type",
                 "schema_type",
                 type=click.Choice(plan.TYPES, case_sensitive=False),
-                help="The format of FILE. Default: by its name and content.",
+                help="The format of FILE. Default: detected from its name and content.",
             ),
             click.option(
                 "--reference",
                 metavar="NAME=SUBJECT[@N]",
                 shell_complete=subject_names,
                 multiple=True,
-                help="A schema that FILE uses under NAME: an Avro type, an import, a $ref; repeatable. "
-                "Default: those of the subject's latest version that FILE names.",
+                help="A schema that FILE refers to as NAME (an Avro type, an import or a $ref); repeatable. Default: "
+                "the matching references of the subject's latest version.",
             ),
         )(with_file)
 
@@ -166,7 +168,7 @@ def explaining(registry: Readable, subject: str) -> Iterator[None]:
     except RegistryRefused as refusal:
         if refusal.code == VERSION_NOT_FOUND:
             numbers = plan.number_ranges(registry.versions(subject, deleted=True))
-            raise Setup(f"{subject}: {refusal.message}", f"With the deleted ones, it has {numbers}.") from refusal
+            raise Setup(f"{subject}: {refusal.message}", f"Including deleted versions, it has {numbers}.") from refusal
         if refusal.code == SUBJECT_NOT_FOUND:
             raise unknown_subject(registry, subject) from refusal
         raise

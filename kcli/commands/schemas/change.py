@@ -24,12 +24,12 @@ CONFLICT, INVALID_SCHEMA = 409, 42201
 )
 @arguments.subject()
 @arguments.schema_file()
-@click.option("--normalize", is_flag=True, help="Let the registry sort what has no order, such as properties.")
+@click.option("--normalize", is_flag=True, help="Normalize the schema, for example by sorting its properties.")
 @options.dry_run
 @arguments.registry
 @options.output
 def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize: bool, dry_run: bool) -> Report:
-    """Add FILE as the next version of SUBJECT, unless it has this schema already."""
+    """Register FILE as the next version of SUBJECT, unless it is already registered."""
     same_cluster = None if dry_run else pinned(registry)
     latest = arguments.latest_version(registry, subject)
     schema = arguments.load(registry, subject, file, latest)
@@ -73,20 +73,20 @@ def _incompatible(registry: RegistryClient, subject: str, file: SchemaFile, mess
 )
 @arguments.subject(required=False)
 @click.option("--set", "level", type=click.Choice(plan.LEVELS, case_sensitive=False), help="The new level.")
-@click.option("--reset", is_flag=True, help="Let SUBJECT follow the registry's level again.")
+@click.option("--reset", is_flag=True, help="Revert SUBJECT to the registry's default level.")
 @options.dry_run
 @arguments.registry
 @options.output
 def compatibility(
     registry: RegistryClient, subject: str | None, level: str | None, reset: bool, dry_run: bool
 ) -> Report:
-    """Show or set the compatibility level of SUBJECT; without one, the default of the registry.
+    """Show or set the compatibility level of SUBJECT, or the registry's default level.
 
     BACKWARD: a new schema can read the records of the latest version. FORWARD: the latest version can read those of
     the new schema. FULL: both. TRANSITIVE: this holds for all versions.
     """
     if reset and (level is not None or subject is None):
-        raise Usage("--reset goes with a SUBJECT, and without --set")
+        raise Usage("--reset requires a SUBJECT, and cannot be used with --set")
     same_cluster = pinned(registry) if (level is not None or reset) and not dry_run else None
     advice = None
     if subject is not None and arguments.latest_version(registry, subject) is None:  # a level may be set in advance
@@ -113,7 +113,11 @@ def compatibility(
 )
 @arguments.subject()
 @arguments.version("--version", "Only this version. Default: the whole subject.")
-@click.option("--permanent", is_flag=True, help="Remove it for good: records that have its id cannot be decoded then.")
+@click.option(
+    "--permanent",
+    is_flag=True,
+    help="Delete permanently (hard delete). Records with this schema ID can no longer be decoded.",
+)
 @options.dry_run
 @options.yes
 @arguments.registry
@@ -121,7 +125,7 @@ def compatibility(
 def delete(
     registry: RegistryClient, subject: str, version: int | str | None, permanent: bool, dry_run: bool, yes: bool
 ) -> Report:
-    """Delete a subject or one of its versions. It asks first; a script has to say --yes."""
+    """Delete a subject or one of its versions. Requires confirmation, or --yes in scripts."""
     same_cluster = None if dry_run else pinned(registry)
     with explaining(registry, subject):
         existing = registry.versions(subject, deleted=True)
@@ -154,4 +158,4 @@ def _refuse_if_referenced(registry: RegistryClient, subject: str, deletion: plan
             raise
         users = [user for schema_id in ids for user in registry.subjects_of_id(schema_id, context)]
         if names := [f"{name} version {version}" for name, version in users if not (is_whole and name == subject)]:
-            raise Setup(f"Version {number} of {subject} is a reference of {few_of(names)}", "Delete those first.")
+            raise Setup(f"Version {number} of {subject} is referenced by {few_of(names)}", "Delete those first.")

@@ -38,7 +38,7 @@ def parse_version(option: str, text: str | None) -> int | str | None:
     if text is None or text.lower() == LATEST:
         return text and LATEST
     if not _VERSION.fullmatch(text):
-        raise Usage(f"{option} {text}: a version is a number from 1 on, or {LATEST}")
+        raise Usage(f"{option} {text}: a version must be a positive number or {LATEST}")
     return int(text)
 
 
@@ -99,7 +99,7 @@ def version_before(subject: str, versions: Sequence[int], version: int) -> int:
     """The latest version that is older than `version`. Raises Setup if there is none."""
     earlier = [number for number in versions if number < version]
     if not earlier:
-        raise Setup(f"{subject} has no version before {version}", "To compare it with a file, name the file.")
+        raise Setup(f"{subject} has no version before {version}", "To compare it with a file, specify the file.")
     return max(earlier)
 
 
@@ -111,14 +111,16 @@ def deletion(
     `existing` includes the softly deleted versions. Raises Setup if there is nothing to delete.
     """
     if version == LATEST and not active:
-        raise Setup(f"{subject} has no latest version: all were deleted", "Name the version by its number.")
+        raise Setup(f"{subject} has no latest version: all were deleted", "Specify a version number.")
     chosen = existing if version is None else [max(active) if version == LATEST else int(version)]
     if chosen[0] not in existing:
-        raise Setup(f"{subject} has no version {version}", f"With the deleted ones, it has {number_ranges(existing)}.")
+        raise Setup(
+            f"{subject} has no version {version}", f"Including deleted versions, it has {number_ranges(existing)}."
+        )
     result = Deletion([n for n in chosen if n in active], [n for n in chosen if n not in active and permanent])
     if not result.versions:
         name = subject if version is None else f"Version {version} of {subject}"
-        raise Setup(f"{name} is deleted already", "To remove it for good, add --permanent.")
+        raise Setup(f"{name} is already deleted", "To delete it permanently, add --permanent.")
     return result
 
 

@@ -25,14 +25,14 @@ MANY_SUBJECTS = 500
 
 @click.command("list", cls=options.Tool, examples="kcli schemas list\nkcli schemas list orders --deleted")
 @click.argument("pattern", required=False, shell_complete=subject_names)
-@click.option("--deleted", is_flag=True, help="Also list subjects that were deleted, but not permanently.")
-@click.option("--names", is_flag=True, help="Only the names: quick, however many subjects there are.")
+@click.option("--deleted", is_flag=True, help="Include soft-deleted subjects.")
+@click.option("--names", is_flag=True, help="List only the names, which is faster with many subjects.")
 @arguments.registry_or_folder
 @options.output
 def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -> Report:
     """List the subjects, each with its latest version.
 
-    PATTERN is a part of their names, or a whole name with * and ?.
+    PATTERN is a substring of the name, or a glob with * and ?.
     """
     active = set(registry.subjects())
     subjects = plan.matching(registry.subjects(deleted=True) if deleted else active, pattern)
@@ -41,7 +41,7 @@ def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -
         rows = [render.SubjectRow(subject, subject not in active) for subject in subjects]
         return render.subjects(rows, if_empty)._replace(text="".join(f"{subject}\n" for subject in subjects))
     if len(subjects) > MANY_SUBJECTS:
-        print_message(f"Reading {len(subjects)} subjects one by one. A PATTERN or --names is quicker.")
+        print_message(f"Reading {len(subjects)} subjects one by one. A PATTERN or --names is faster.")
 
     def row_of(subject: str) -> render.SubjectRow:
         if subject not in active:
@@ -65,14 +65,14 @@ def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -
     "kcli schemas show --id 17\nkcli schemas show :.eu: --id 17",
 )
 @arguments.subject(required=False)
-@arguments.version("--version", "The version of SUBJECT; it may be deleted. Default: the latest.")
-@click.option("--id", "schema_id", metavar="ID", help="Instead of SUBJECT: the id or the GUID that a record names.")
+@arguments.version("--version", "The version of SUBJECT, which can be soft-deleted. Default: the latest.")
+@click.option("--id", "schema_id", metavar="ID", help="A schema ID or GUID, instead of SUBJECT.")
 @arguments.registry_or_folder
 @options.output
 def show(registry: Readable, subject: str | None, version: int | str | None, schema_id: str | None) -> Report:
-    """Print a schema. Its version, id and references are on standard error.
+    """Print a schema. Its version, ID and references go to standard error.
 
-    With --id, SUBJECT may be a context, which has ids of its own.
+    With --id, SUBJECT can be a schema context, which has its own IDs.
     """
     with_heading = options.output_format() == "text"
     context = subject or ""
@@ -83,7 +83,7 @@ def show(registry: Readable, subject: str | None, version: int | str | None, sch
         schema, users = registry.schema_by_id(number, context), registry.subjects_of_id(number, context)
         return render.schema_of_id(number, schema, users, with_heading=with_heading)
     if subject is None or schema_id is not None:
-        raise Usage("Name either a SUBJECT, with or without --version, or an --id")
+        raise Usage("Specify either a SUBJECT (optionally with --version) or an --id")
     with explaining(registry, subject):
         shown = registry.version(subject, version or LATEST, deleted=isinstance(version, int))
     versions = arguments.active_versions(registry, subject)
@@ -106,10 +106,10 @@ def diff(
 ) -> Report:
     """Show what has changed between two versions, or between a version and FILE.
 
-    If --version alone names the latest version, it is compared with the one before.
+    If you only specify --version and it is the latest, it is compared with the previous version.
     """
     if file is not None and to is not None:
-        raise Usage("FILE and --to each name the new schema", "Leave one of them out.")
+        raise Usage("FILE and --to both specify the new schema", "Use only one of them.")
     with explaining(registry, subject):
         new = registry.version(subject, to or LATEST, deleted=isinstance(to, int))
         if file is None and (version is None or (to is None and version in (LATEST, new.version))):
@@ -164,9 +164,9 @@ def _canonical(registry: Readable, schema: Schema) -> Schema:
 @arguments.registry
 @options.output
 def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int | str | None) -> Report:
-    """Check whether FILE could be registered. Exit code 1: it is invalid, or not compatible.
+    """Check whether FILE could be registered. The exit code is 1 if it is invalid or incompatible.
 
-    It warns of changes in Avro schemas that registries accept, although readers then fail or get other values.
+    Also warns about Avro changes that registries accept, but that make consumers fail or read different values.
     """
     latest = arguments.latest_version(registry, subject)
     schema, level = arguments.load(registry, subject, file, latest), registry.compatibility(subject)

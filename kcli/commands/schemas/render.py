@@ -177,9 +177,9 @@ def refusal(path: str, subject: str, compatibility: str, messages: Sequence[str]
 
 def consequences(subject: str, url: str, deletion: Deletion, *, permanent: bool) -> list[str]:
     effect = (
-        "Records that were written with it can never be decoded again, unless another subject has the same schema."
+        "Records produced with it can never be decoded again, unless another subject has the same schema."
         if permanent
-        else "Records that were written with it stay readable. Producers can register it again."
+        else "Records produced with it remain readable. Producers can register it again."
     )
     how = "permanently deletes" if permanent else "deletes"
     return [f"This {how} {number_ranges(deletion.versions)} of {subject} at {url}.", effect]

@@ -26,9 +26,7 @@ def pinned(registry: RegistryClient) -> Callable[[], None]:
             return
         if current is not None:
             raise ClusterChanged(registry.url, cluster_id, current)
-        raise Setup(
-            f"The schema registry at {registry.url} no longer says which cluster it belongs to", NOTHING_CHANGED
-        )
+        raise Setup(f"The schema registry at {registry.url} no longer reports its cluster ID", NOTHING_CHANGED)
 
     return check
 

@@ -33,10 +33,10 @@ EXAMPLES = """
 """
 ACTIONS = {
     "list": "List the groups.",
-    "describe": "Describe groups: their offsets and lag, their members (--members), their state (--state).",
+    "describe": "Describe the offsets and lag of groups, or their --members or --state.",
     "delete": "Delete groups that have no members.",
-    "reset-offsets": "Change the start offsets of a group without members; with --dry-run or --execute.",
-    "delete-offsets": "Delete the offsets of a group without members for whole topics.",
+    "reset-offsets": "Reset the start offsets of an inactive group; requires --dry-run or --execute.",
+    "delete-offsets": "Delete an inactive group's offsets for entire topics.",
 }
 # In the order in which Kafka checks for two at once.
 SCOPES = ("topic", "all-topics", "from-file")
@@ -108,12 +108,12 @@ def _require_one_of(given: Given, names: Sequence[str]) -> None:
 @shared.topics(
     "topic", "A topic, or some of its partitions; repeatable (reset-offsets; delete-offsets takes whole topics)."
 )
-@click.option("--all-topics", is_flag=True, help="All topics that the group has read (reset-offsets).")
+@click.option("--all-topics", is_flag=True, help="All topics that the group has consumed (reset-offsets).")
 @shared.views(states=": empty, stable, dead")
 @shared.verbose
 @options.dry_run
 @click.option(
-    "--execute", is_flag=True, help="Reset: set the new offsets; the former ones are kept (see history, undo)."
+    "--execute", is_flag=True, help="With --reset-offsets: set the new offsets. The old ones are saved for undo."
 )
 @shared.export
 @shared.scenarios_of_share_groups

@@ -86,7 +86,7 @@ def _require_start_offsets(name: str, unread: Sequence[TopicPartition]) -> None:
     """Raise Failure if there are partitions that the group has not read, and whose offset it can therefore not keep."""
     if unread:
         partitions = few_of([unknown.item_name(key) for key in unread])
-        advice = "It has read nothing there yet: use --to-earliest, --to-latest or --to-offset."
+        advice = "It has not consumed these partitions yet: use --to-earliest, --to-latest or --to-offset."
         raise Failure(f"Share group '{name}' has no start offset in {partitions}", advice)
 
 

@@ -17,7 +17,7 @@ from kcli.report import Report
 
 history = change_history.history_command(
     JOURNAL,
-    "List the changes of share groups that were made from here.",
+    "List the share group changes made from this machine.",
     render.change,
     render.change_data,
     names_action=True,
@@ -28,14 +28,14 @@ history = change_history.history_command(
 @options.output
 @own_connection
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
-    """Restore the start offsets before a change: by default before the last one, if it is still in effect."""
+    """Revert a change of start offsets. Default: the last one, if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), render.change)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"action": "undo", "id": None, "offsets": []})
     resources = StartOffsets(admin)
     groups = by_group(resources.from_entry(change)[0])
     if not groups:
-        raise Failure(f"The groups had read nothing before the change {change.id}")
+        raise Failure(f"The groups had no start offsets before change {change.id}")
     existing = {name for name in groups if reset.require_inactive(admin, name)}
     reverse, skipped = plan_undo(resources, change)
     former = by_group({key: offset for key, offset in reverse.new.items() if offset is not None})

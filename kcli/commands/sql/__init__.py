@@ -49,32 +49,36 @@ class SqlRequest(NamedTuple):
     "--output",
     type=click.Choice(["text", "json", "csv"]),
     default="text",
-    help="A table, a JSON object for each row and line, or CSV. Default: text.",
+    help="The output format: a table, one JSON object per line, or CSV. Default: text.",
 )
 @click.option(
     "--isolation-level",
     type=click.Choice(["read_committed", "read_uncommitted"]),
     default="read_committed",
-    help="Whether to see the records of aborted and open transactions. Default: read_committed.",
+    help="read_uncommitted includes aborted and open transactions. Default: read_committed.",
 )
-@click.option("--read-to-end", is_flag=True, help="Do not stop after a time range: records may be far out of order.")
-@click.option("--max-size", metavar="SIZE", help="Refuse statements that have to read more: 500MB.")
+@click.option(
+    "--read-to-end",
+    is_flag=True,
+    help="Keep reading after the end of a time range, to find records with out-of-order timestamps.",
+)
+@click.option("--max-size", metavar="SIZE", help="Reject statements that would read more than this, such as 500MB.")
 @range_options.limit_rate
 @click.option(
-    "--memory", metavar="SIZE", help="Memory for records and results; more goes to temporary files. Default: 1GB."
+    "--memory", metavar="SIZE", help="The memory limit; additional data spills to temporary files. Default: 1GB."
 )
-@click.option("--max-temp-size", metavar="SIZE", help="Fail rather than write more to temporary files: 10GB.")
+@click.option("--max-temp-size", metavar="SIZE", help="The size limit for temporary files, such as 10GB.")
 @click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
 @options.yes
 @options.connection(opened=False)
 @options.gathered(request=SqlRequest)
 def command(connection: Connection, query: str | None, output: str, request: SqlRequest) -> int:
-    """Query topics with SQL. Without QUERY, statements come from standard input, or from a prompt at a terminal.
+    """Query topics with SQL. Without QUERY, read statements from standard input, or start a shell on a terminal.
 
     Each topic is a table with the columns partition, offset, timestamp, key, value and headers. JSON and records with a
-    schema are nested columns: value.customer.name. Conditions on partition, offset and timestamp decide what is read.
+    schema are nested columns: value.customer.name. Conditions on partition, offset and timestamp limit what is read.
 
-    The cluster itself is in kcli.topics, kcli.partitions, kcli.groups, kcli.lag, kcli.brokers, kcli.configs and
+    Cluster metadata is in kcli.topics, kcli.partitions, kcli.groups, kcli.lag, kcli.brokers, kcli.configs and
     kcli.acls.
     """
     if not all(map(importlib.util.find_spec, LIBRARIES)):
@@ -118,7 +122,7 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
 def _query_text(query: str | None) -> str:
     if query not in (None, "-"):
         if not spelling.is_text(query):
-            raise Usage("The query is not text in UTF-8.")
+            raise Usage("The query is not valid UTF-8.")
         return query
     data = sys.stdin.buffer.read(MAX_QUERY_BYTES + 1)
     if len(data) > MAX_QUERY_BYTES:

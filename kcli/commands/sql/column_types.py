@@ -271,14 +271,15 @@ class TypeChooser:
 
     def _refuse_comparison(self, path: Path, field: str) -> NoReturn:
         raise Failure(
-            f"{self._name(path)} of {self._topic} has no single type, so SQL would compare its numbers as texts.",
-            f"Write TRY_CAST({field} AS DOUBLE) for its numbers, or {field}::VARCHAR for texts.",
+            f"{self._name(path)} of {self._topic} has mixed types, so SQL would compare its numbers as strings.",
+            f"Use TRY_CAST({field} AS DOUBLE) to compare numbers, or {field}::VARCHAR to compare strings.",
         )
 
     def _warn_of_nulls(self, path: Path, count: int, expected: str) -> None:
         if count:
             self._warn(
-                path, f"is NULL for {count_of(count, 'value')} that {'is' if count == 1 else 'are'} no {expected}"
+                path,
+                f"is NULL for {count_of(count, 'value')} that {'is' if count == 1 else 'are'} not a valid {expected}",
             )
 
     def _warn(self, path: Path, predicate: str) -> None:

@@ -42,7 +42,7 @@ def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int 
         folder = tempfile.TemporaryDirectory(prefix="kcli-sql-")
     except OSError as error:
         raise Setup(
-            f"Cannot make a temporary folder: {error.strerror}", "Set TMPDIR to a folder with space."
+            f"Cannot create a temporary directory: {error.strerror}", "Set TMPDIR to a directory with free space."
         ) from error
     config: dict[str, Any] = {"temp_directory": folder.name}
     if memory_bytes is not None:
@@ -90,7 +90,7 @@ def running_statement(database: Database) -> Iterator[None]:
         if signals:  # DuckDB replaces the exception of the signal's handler by one of its own
             raise Stopped(signals[0]) from None
         if isinstance(error, duckdb.OutOfMemoryException):
-            advice = "Allow more with --memory; for temporary files, set TMPDIR to a folder with space."
+            advice = "Increase --memory, or set TMPDIR to a directory with more free space."
             raise Failure(str(error).partition("\n")[0], advice) from error
         if isinstance(error, duckdb.Error):
             raise Failure(re.sub(r"\n+", "\n", str(error)).rstrip()) from error

@@ -82,7 +82,7 @@ def of_avro(text: str, references: Iterable[str] = ()) -> Declared:
     try:
         return [_avro_type(json.loads(schema), "", named) for schema in (*references, text)][-1]
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
-        raise InvalidSchema("it does not have the form of an Avro schema") from error
+        raise InvalidSchema("it is not a valid Avro schema") from error
 
 
 def _avro_type(schema: Any, namespace: str, named: dict[str, Declared]) -> Declared:
@@ -191,7 +191,7 @@ def of_json_schema(text: str, references: Mapping[str, str]) -> Declared:
     except Unresolvable as error:
         raise InvalidSchema(f"it refers to {error.ref}, which was not found") from error
     except (ValueError, TypeError, AttributeError, RecursionError) as error:
-        raise InvalidSchema("it does not have the form of a JSON Schema") from error
+        raise InvalidSchema("it is not a valid JSON Schema") from error
 
 
 def _json_type(schema: Any, resolver: "Resolver[Any]", visited: dict[int, Declared]) -> Declared:

@@ -37,8 +37,8 @@ def check_order(database: Database, tree: exp.Expr, tables: Collection[str]) -> 
         if (query := _values_of(operand)) and _has_json_numbers(database, query):
             typed = printable(operand.sql("duckdb"))
             raise Failure(
-                f"{typed} comes from JSON, so SQL would compare its numbers as texts.",
-                f"Write TRY_CAST({typed} AS DOUBLE) for its numbers, or ({typed})::VARCHAR for texts.",
+                f"{typed} comes from JSON, so SQL would compare its numbers as strings.",
+                f"Use TRY_CAST({typed} AS DOUBLE) to compare numbers, or ({typed})::VARCHAR to compare strings.",
             )
 
 

@@ -59,7 +59,9 @@ def analyse(statement: str, topics: Collection[str], evaluate: Evaluate) -> Need
             _check_usage(tree, table, topic)
             selections.setdefault(topic, []).append(_selection(table, evaluate))
     if len({topic.lower() for topic in selections}) < len(selections):
-        raise Failure("SQL cannot tell apart topics whose names differ only in case.", "Use one in each statement.")
+        raise Failure(
+            "SQL cannot distinguish topics whose names differ only in case.", "Use only one of them per statement."
+        )
     needs_only_types = isinstance(tree, exp.Describe) or (explain is not None and not explain[1])
     return Needs(
         {topic: AnyOf(tuple(parts)) for topic, parts in selections.items()},
@@ -123,8 +125,8 @@ def _check_usage(tree: exp.Expr, table: exp.Table, topic: str) -> None:
         raise Failure(f"kcli sql only reads topics: it cannot change {topic}.")
     if isinstance(tree, exp.Create) and tree.kind != "TABLE":
         raise Failure(
-            f"A view or macro cannot use the topic {topic}: topics are read anew for each statement.",
-            "CREATE TABLE ... AS SELECT keeps records for later statements.",
+            f"A view or macro cannot use the topic {topic}: topics are read again for each statement.",
+            "Use CREATE TABLE ... AS SELECT to keep records for later statements.",
         )
 
 

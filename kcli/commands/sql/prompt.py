@@ -17,7 +17,7 @@ from kcli.files import line_history
 from kcli.printing import print_message
 
 HISTORY = "sql-history"
-WELCOME = "Topics are tables; SHOW TABLES lists them.\nA semicolon ends a statement, Tab completes, Ctrl-D leaves."
+WELCOME = "Topics are tables; SHOW TABLES lists them.\nA semicolon ends a statement, Tab completes, Ctrl-D exits."
 EXIT_WORDS = frozenset({"exit", "quit", ".exit", ".quit", r"\q"})
 KEYWORDS = ("SELECT", "FROM", "WHERE", "GROUP BY", "ORDER BY", "HAVING", "LIMIT", "JOIN", "DISTINCT", "BETWEEN")
 COMMANDS = ("DESCRIBE", "SUMMARIZE", "SHOW TABLES", "COPY", "CREATE TABLE", "INTERVAL", "count(*)", "now()")

@@ -34,7 +34,7 @@ from kcli.text.units import count_of, format_size
 
 # Records go to the database in chunks. The first ones are small, since a LIMIT may need no more.
 FIRST_CHUNK_RECORDS, MAX_CHUNK_RECORDS, MAX_CHUNK_BYTES = 1000, 250_000, 32 << 20
-ENDS_BY_TIME = "Reading ends a minute after the time range. To find records that came later, add --read-to-end."
+ENDS_BY_TIME = "Reading stops one minute after the time range. To include late records, add --read-to-end."
 
 
 class ReadOptions(NamedTuple):
@@ -172,7 +172,7 @@ class TopicReading:
         max_bytes = self._options.max_bytes
         if max_bytes is not None and size.bytes > max_bytes:
             raise Failure(
-                f"The statement has to read {format_size(size.bytes)}, and the limit is {format_size(max_bytes)}.",
+                f"The statement would read {format_size(size.bytes)}, but the limit is {format_size(max_bytes)}.",
                 "Add a condition on timestamp, partition or offset.",
             )
         self._bar.clear()

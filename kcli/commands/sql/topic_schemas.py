@@ -79,7 +79,7 @@ class TopicSchemas:
             self._is_down |= not isinstance(error, RegistryRefused | InvalidSchema)
             if not (isinstance(error, RegistryRefused) and error.status == NOT_FOUND):
                 reason = (error.message if isinstance(error, Failure) else str(error)).rstrip(".")
-                self.problems.append(f"A schema of {subject} cannot give the types of columns: {reason}.")
+                self.problems.append(f"Cannot derive column types from a schema of {subject}: {reason}.")
 
 
 def _declared(schema: Schema, references: dict[str, str], messages: frozenset[str]) -> Declared:

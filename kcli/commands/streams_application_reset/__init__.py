@@ -40,7 +40,7 @@ EXAMPLES = """
 """
 SCENARIOS = ("to-offset", "to-datetime", "by-duration", "to-earliest", "to-latest", "from-file", "shift-by")
 DRY_RUN = "----Dry run displays the actions which will be performed when running Streams Reset Tool----"
-FORCE_ADVICE = "To delete them, add --force, or name them with --internal-topics."
+FORCE_ADVICE = "To delete them, add --force, or list them in --internal-topics."
 DEPRECATED = "WARN: `--intermediate-topics` is deprecated and will be removed in a future release"
 
 
@@ -69,19 +69,19 @@ def check_options(given: Given) -> None:
     "--application-id",
     metavar="ID",
     shell_complete=options.group_names,
-    help="The application.id, which is also the name of its group.",
+    help="The application.id, which is also the group ID.",
 )
 @click.option(
     "--input-topics",
     metavar="TOPIC,...",
     shell_complete=options.topic_names,
-    help="The topics that it reads. Default: reset them to their starts.",
+    help="The input topics. By default, they are reset to the earliest offset.",
 )
 @click.option(
     "--intermediate-topics",
     metavar="TOPIC,...",
     shell_complete=options.topic_names,
-    help="Topics to skip to their ends. Deprecated.",
+    help="Topics to reset to the latest offset. Deprecated.",
 )
 @click.option(
     "--internal-topics",
@@ -89,13 +89,13 @@ def check_options(given: Given) -> None:
     shell_complete=options.topic_names,
     help="Delete only these internal topics. Default: all.",
 )
-@click.option("--to-earliest", is_flag=True, help="Reset the input topics to their starts.")
-@click.option("--to-latest", is_flag=True, help="Reset them to their ends.")
-@click.option("--to-offset", type=options.LONG, metavar="N", help="Reset them to this offset.")
-@click.option("--shift-by", type=options.LONG, metavar="N", help="Move offsets forward, or back if negative.")
+@click.option("--to-earliest", is_flag=True, help="Reset the input topics to the earliest offset.")
+@click.option("--to-latest", is_flag=True, help="Reset the input topics to the latest offset.")
+@click.option("--to-offset", type=options.LONG, metavar="N", help="Reset the input topics to this offset.")
+@click.option("--shift-by", type=options.LONG, metavar="N", help="Shift the offsets by N, which can be negative.")
 @click.option("--to-datetime", metavar="TIME", help="Reset to this time: YYYY-MM-DDTHH:mm:SS.sss, or -1h, now.")
-@click.option("--by-duration", metavar="PnDTnHnMnS", help="Reset to the time so long ago.")
-@click.option("--from-file", metavar="FILE", help="Reset to the offsets of a CSV file: topic,partition,offset.")
+@click.option("--by-duration", metavar="PnDTnHnMnS", help="Reset to this duration before now.")
+@click.option("--from-file", metavar="FILE", help="Reset to the offsets in a CSV file: topic,partition,offset.")
 @click.option(
     "--force",
     is_flag=True,
@@ -108,8 +108,8 @@ def check_options(given: Given) -> None:
 def command(admin: Admin, request: ResetRequest) -> Report:
     """Reset a Kafka Streams application: commit new offsets, and delete its internal topics.
 
-    Without --dry-run it acts at once. Stop the application first; it has to clean up its local state itself. Topics of
-    an application whose id begins with this one's are kept, as long as its group exists.
+    Without --dry-run, the reset takes effect immediately. Stop the application first, and clean up its local state
+    separately. If another application's ID starts with this ID, its topics are kept as long as its group exists.
     """
     application_id, force, dry_run = request.application_id, request.force, request.dry_run
     with _error_prefix():
@@ -130,7 +130,7 @@ def command(admin: Admin, request: ResetRequest) -> Report:
         if uncertain and dry_run and not (force or requested):
             print_message(f"{uncertain.message}. {uncertain.advice}")
         for topic, owner in others.items():
-            print_message(f"Topic {topic} is kept: it belongs to the application {owner}.")
+            print_message(f"Topic {topic} is not deleted: it belongs to the application {owner}.")
         to_delete = plan.topics_to_delete([topic for topic in internal if topic not in others], requested)
         kind = "specified" if requested else "inferred"
         print_message(f"Deleting {kind} internal topics {_java_list(to_delete)}", on_stdout=True)
@@ -171,7 +171,8 @@ def _other_owners(
     elif missing:
         reasons = "; ".join(unknown.error_lines(plan_groups.incomplete_list_errors(missing)))
         uncertain = Failure(
-            f"Some of these topics may belong to other applications, for not all groups are known: {few_of(internal)}",
+            "Some of these topics may belong to other applications, because not all groups could be listed: "
+            f"{few_of(internal)}",
             f"{reasons}. {FORCE_ADVICE}",
         )
     return plan.other_owners(application, internal, groups), uncertain

@@ -55,7 +55,7 @@ def _read_file(path: str, group: str, partitions: Collection[TopicPartition]) ->
         raise Failure(f"Unable to read file {path}", f"{error.strerror}.") from error
     offsets = offset_files.parse_csv(text, path, [group]).get(group, {})
     if missing := [str(key) for key in sorted(partitions) if key not in offsets]:
-        advice = "It has to name every partition of the input topics."
+        advice = "The file must list every partition of the input topics."
         raise Failure(f"{path} has no offset for {few_of(missing)}", advice)
     return {key: offsets[key] for key in partitions}
 

@@ -29,9 +29,9 @@ EXAMPLES = """
 """
 ACTIONS = {
     "list": "List the groups.",
-    "describe": "Describe groups: their offsets and lag (or --members, --state, --topology).",
+    "describe": "Describe the offsets and lag of groups, or their --members, --state or --topology.",
     "delete": "Delete groups that have no members.",
-    "reset-offsets": "Give groups without members new offsets; with --dry-run or --execute.",
+    "reset-offsets": "Reset the offsets of inactive groups; requires --dry-run or --execute.",
     "delete-offsets": "Delete the committed offsets of a group for its input topics.",
 }
 # In the order of Kafka's message.
@@ -116,20 +116,22 @@ def _check_internal(given: Given) -> None:
     purpose="This tool helps to list, describe, delete and manage the offsets of streams groups.",
 )
 @shared.group
-@click.option("--all-groups", is_flag=True, help="All groups of Kafka Streams (describe, delete, reset-offsets).")
+@click.option("--all-groups", is_flag=True, help="All streams groups (describe, delete, reset-offsets).")
 @shared.topics("input-topic", "An input topic, or some of its partitions; repeatable (reset-offsets, delete-offsets).")
 @click.option(
     "--all-input-topics",
     "all_topics",
     is_flag=True,
-    help="All topics that the application reads and does not create itself.",
+    help="All input topics of the application, excluding its internal topics.",
 )
-@shared.views(members="Describe its members and their tasks.")
-@click.option("--topology", is_flag=True, help="Describe the nodes of the application, if the brokers keep them.")
+@shared.views(members="Describe the group's members and their tasks.")
+@click.option("--topology", is_flag=True, help="Describe the application's topology, if the brokers store it.")
 @shared.verbose
 @options.dry_run
 @click.option(
-    "--execute", is_flag=True, help="Reset: commit the offsets; the former ones are kept (kcli consumer-groups undo)."
+    "--execute",
+    is_flag=True,
+    help="With --reset-offsets: commit the new offsets. kcli consumer-groups undo reverts this.",
 )
 @shared.export
 @click.option(
@@ -153,7 +155,7 @@ def command(
     delete_internal_topic: tuple[str, ...],
     delete_all_internal_topics: bool,
 ) -> Report:
-    """List, describe, reset, delete groups of Kafka Streams."""
+    """List, describe, reset, delete Kafka Streams groups."""
     with lookup.explain_unsupported(lookup.STREAMS):
         match action:
             case "list":

@@ -140,7 +140,7 @@ def _internal_topics(
     own_topics = {name: streams_plan.own_topics(name, requested)[0] for name in groups}
     if others := [topic for topic in requested if not any(topic in own for own in own_topics.values())]:
         raise Failure(
-            f"{others[0]} is not named as an internal topic of {' or '.join(groups) or 'these groups'}",
+            f"{others[0]} does not have the name of an internal topic of {' or '.join(groups) or 'these groups'}",
             "Nothing was changed. To delete it:",
             command=("topics", "--delete", "--topic", others[0]),
         )

@@ -29,7 +29,7 @@ EXAMPLES = """
 VERSION = f"{KAFKA_VERSION} (Commit:1156b2752aaa28ea)"
 TIMEOUT_MINUTES = 15
 IDS = "transactional ids"
-UNCERTAIN = "unknown whether its open transactions hang, since their coordinator may be offline"
+UNCERTAIN = "cannot determine whether open transactions are hanging, because their coordinator may be offline"
 Failed = dict[FailedItem, Refused]
 IDENTIFIED = (
     "The transaction to abort must be identified either with --start-offset (for brokers on 3.0 or above) or with "
@@ -40,19 +40,27 @@ IDENTIFIED = (
 @click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, version=VERSION)
 @argparse4j.connection_of_group
 def command() -> None:
-    """Show transactions, and abort those that hang.
+    """List and describe transactions, and abort hanging ones.
 
-    The options of the connection may be given before or after the sub-command.
+    Connection options can come before or after the subcommand.
     """
 
 
 @command.command("list", examples="kcli transactions list --duration-filter 60000")
-@click.option("--duration-filter", type=options.LONG, default=-1, metavar="MS", help="Only those open for longer.")
-@click.option("--transactional-id-pattern", metavar="REGEX", help="Only ids that match.")
+@click.option(
+    "--duration-filter",
+    type=options.LONG,
+    default=-1,
+    metavar="MS",
+    help="Only transactions that have been open for longer than this.",
+)
+@click.option(
+    "--transactional-id-pattern", metavar="REGEX", help="Only transactional IDs that match this regular expression."
+)
 @argparse4j.connection
 @options.output
 def list_(admin: Admin, controllers: bool, duration_filter: int, transactional_id_pattern: str | None) -> Report:
-    """List the transactional ids of all coordinators."""
+    """List the transactional IDs of all coordinators."""
     with _explain_failure("list transactions"):
         missing: Failed = {}
         transactions = admin.list_transactions(
@@ -63,11 +71,11 @@ def list_(admin: Admin, controllers: bool, duration_filter: int, transactional_i
 
 
 @command.command(examples="kcli transactions describe --transactional-id payments-1")
-@click.option("--transactional-id", metavar="ID", required=True, help="The transactional id.")
+@click.option("--transactional-id", metavar="ID", required=True, help="The transactional ID.")
 @argparse4j.connection
 @options.output
 def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
-    """Describe one transactional id and its transaction."""
+    """Describe a transactional ID and its current transaction."""
     with _explain_failure(f"describe transaction state of transactional-id `{transactional_id}`"):
         transaction = admin.describe_transactions([transactional_id])[transactional_id]
         if isinstance(transaction, Refused):
@@ -84,11 +92,13 @@ def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
 @command.command("describe-producers", examples="kcli transactions describe-producers --topic orders --partition 0")
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, required=True, help="The topic.")
 @click.option("--partition", type=options.INT, metavar="N", required=True, help="The partition.")
-@click.option("--broker-id", type=options.INT, metavar="N", help="Ask this replica. Default: the leader.")
+@click.option(
+    "--broker-id", type=options.INT, metavar="N", help="Query the replica on this broker. Default: the leader."
+)
 @argparse4j.connection
 @options.output
 def describe_producers(admin: Admin, controllers: bool, topic: str, partition: int, broker_id: int | None) -> Report:
-    """Describe the producers whose state a partition keeps."""
+    """Describe the active producers of a partition."""
     producers = _producers(admin, TopicPartition(topic, partition), broker_id)
     return Report(render.producers(producers), render.producers_data(producers))
 
@@ -96,7 +106,7 @@ def describe_producers(admin: Admin, controllers: bool, topic: str, partition: i
 @command.command(examples="kcli transactions abort --topic orders --partition 0 --start-offset 1234")
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, required=True, help="The topic.")
 @click.option("--partition", type=options.INT, metavar="N", required=True, help="The partition.")
-@click.option("--start-offset", type=options.LONG, metavar="N", help="Where the transaction begins in the partition.")
+@click.option("--start-offset", type=options.LONG, metavar="N", help="The offset at which the transaction starts.")
 @click.option("--producer-id", type=options.LONG, metavar="N", help="For brokers before 3.0.")
 @click.option("--producer-epoch", type=options.INT, metavar="N", help="For brokers before 3.0.")
 @click.option("--coordinator-epoch", type=options.INT, metavar="N", help="For brokers before 3.0.")
@@ -114,7 +124,7 @@ def abort(
     coordinator_epoch: int | None,
     dry_run: bool,
 ) -> Report:
-    """Abort a transaction in one partition. This is for hanging ones, which their coordinator does not know."""
+    """Abort a hanging transaction in one partition."""
     key = TopicPartition(topic, partition)
     if start_offset is not None:
         if not dry_run:
@@ -145,7 +155,7 @@ def abort(
     type=options.INT,
     default=TIMEOUT_MINUTES,
     metavar="MINUTES",
-    help=f"How long a transaction may be open. Default: {TIMEOUT_MINUTES}.",
+    help=f"The maximum transaction timeout. Default: {TIMEOUT_MINUTES}.",
 )
 @argparse4j.connection
 @options.output
@@ -157,7 +167,7 @@ def find_hanging(
     partition: int | None,
     max_transaction_timeout: int,
 ) -> Report:
-    """Find open transactions that no coordinator will ever end."""
+    """Find hanging transactions: open transactions that no coordinator will complete."""
     if topic is None and broker_id is None:
         raise Failure(
             "The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search"
@@ -203,12 +213,12 @@ def _describe_transactions(
 @command.command(
     "forceTerminateTransaction", examples="kcli transactions forceTerminateTransaction --transactionalId t1"
 )
-@click.option("--transactionalId", "transactional_id", metavar="ID", required=True, help="The transactional id.")
+@click.option("--transactionalId", "transactional_id", metavar="ID", required=True, help="The transactional ID.")
 @options.dry_run
 @argparse4j.connection
 @options.output
 def force_terminate(admin: Admin, controllers: bool, transactional_id: str, dry_run: bool) -> Report:
-    """Abort the transaction of a transactional id, and fence its producer."""
+    """Abort the transaction of a transactional ID, and fence its producer."""
     if dry_run:
         return dry_runs.report([f"fence the producer of {transactional_id}, and abort its transaction if one is open"])
     with _explain_failure(f"force terminate transactionalId {transactional_id}"):

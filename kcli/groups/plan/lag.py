@@ -49,7 +49,7 @@ def uncommitted_partitions(groups: Mapping[str, Group], snapshot: OffsetSnapshot
 
 def offsets_beyond_end(snapshot: OffsetSnapshot) -> dict[FailedItem, Refused]:
     """Errors for partitions that end before a committed offset."""
-    reason = "the log ends before the committed offset; the topic was created again, or has lost records"
+    reason = "the committed offset is beyond the log end offset; the topic was recreated or has lost records"
     return {
         partition: Refused(ErrorCode.OFFSET_OUT_OF_RANGE, reason)
         for committed in snapshot.committed.values()

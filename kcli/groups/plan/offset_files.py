@@ -47,7 +47,7 @@ def _quote(text: str) -> str:
 def decode_text(data: bytes, file_name: str) -> str:
     """The text of a file. Raises Failure: it is too large, or its encoding is unknown."""
     if len(data) > MAX_BYTES:
-        raise Failure(f"{file_name} is larger than {MAX_BYTES >> 20} MB, which is too large for a plan of offsets")
+        raise Failure(f"{file_name} is larger than {MAX_BYTES >> 20} MB, which is too large for an offset reset plan")
     # UTF-16 is recognized by its byte order mark, or by the zero bytes between ASCII letters.
     has_mark = data.startswith((b"\xff\xfe", b"\xfe\xff"))
     without_mark = "utf-16-le" if data[1:2] == b"\0" else "utf-16-be" if data[:1] == b"\0" else "utf-8-sig"
@@ -66,9 +66,9 @@ def parse_csv(text: str, file_name: str, groups: Sequence[str]) -> dict[str, Pla
         lines[0] = ""
     first = next((index for index, line in enumerate(lines) if line.strip(f"{SEPARATORS} ")), None)
     if first is None:
-        raise Failure(f"{file_name} is empty", f"A plan has lines of {COLUMNS[3]} or {COLUMNS[4]}.")
+        raise Failure(f"{file_name} is empty", f"Each line must be {COLUMNS[3]} or {COLUMNS[4]}.")
     if len(lines) > MAX_ROWS + 1:
-        raise Failure(f"{file_name} has {len(lines)} lines; a plan has at most {MAX_ROWS}")
+        raise Failure(f"{file_name} has {len(lines)} lines; the maximum is {MAX_ROWS}")
     widths = (3, 4) if len(groups) == 1 else (4,)
     separator, width = _detect_columns(lines[first], f"{file_name}, line {first + 1}", widths)
     reader = csv.reader(lines, delimiter=separator, strict=True)
@@ -82,12 +82,12 @@ def parse_csv(text: str, file_name: str, groups: Sequence[str]) -> dict[str, Pla
                 raise Failure(f"{place}: it has {len(row)} column(s), and {width} are expected: {COLUMNS[width]}")
             group, topic, partition_text, offset_text = row if width == 4 else (groups[0], *row)
             if not LEGAL.fullmatch(topic):
-                raise Failure(f"{place}, column {width - 2} (topic): '{topic}' is not the name of a topic")
+                raise Failure(f"{place}, column {width - 2} (topic): '{topic}' is not a valid topic name")
             partition = TopicPartition(topic, _parse_number(partition_text, place, width - 1, "partition", 31))
             offset = _parse_number(offset_text, place, width, "offset", 63)
             plan = plans.setdefault(group, {})
             if partition in plan:
-                raise Failure(f"{place}: {topic}-{partition.partition} is in the file twice")
+                raise Failure(f"{place}: {topic}-{partition.partition} appears twice in the file")
             plan[partition] = offset
     except csv.Error as error:
         raise Failure(f"{file_name}, line {reader.line_num}: {error}") from error
@@ -105,7 +105,7 @@ def _detect_columns(line: str, place: str, widths: Sequence[int]) -> tuple[str, 
         if counts[-1] in widths:
             return separator, counts[-1]
     expected = " or ".join(COLUMNS[width] for width in widths)
-    advice = "If this line is a title, delete it." if max(counts) == 1 else None
+    advice = "If this line is a header row, delete it." if max(counts) == 1 else None
     raise Failure(f"{place}: it has {max(counts)} column(s), and {expected} is expected", advice)
 
 
@@ -126,5 +126,5 @@ def _parse_number(text: str, place: str, column: int, name: str, bits: int) -> i
     if SCIENTIFIC.fullmatch(shown):
         advice = f"A spreadsheet has rounded it. {FORMAT_ADVICE}"
     elif GROUPED_DIGITS.fullmatch(shown):
-        advice = f"It has separators of thousands. {FORMAT_ADVICE}"
+        advice = f"It has thousands separators. {FORMAT_ADVICE}"
     raise Failure(f"{place}, column {column} ({name}): '{shown}' is not a number from 0 to {(1 << bits) - 1}", advice)

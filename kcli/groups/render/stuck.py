@@ -16,25 +16,29 @@ ASIDE_SUFFIX, MAX_TOPIC_LENGTH = "-skipped", 249
 def message(stuck: StuckPartition, group: str, partition: str, lag: str) -> str:
     """Where the group stands and what is there, with these words for the group, the partition and its lag."""
     place = stuck.place
-    if place.members:
-        verb = "stands still" if stuck.is_certain else "may be stuck"
-    else:
+    if not place.members:
         verb = "has no members, and has stopped"
+    elif stuck.is_certain:
+        verb = "is stuck"
+    else:
+        verb = "may be stuck"
     text = f"Group {group} {verb} at offset {place.offset} of {partition}, with a lag of {lag}"
     if place.ahead and place.members:
-        text += f", while it has moved on in {count_of(place.ahead, 'other partition')}"
+        text += f", while it has made progress in {count_of(place.ahead, 'other partition')}"
     return f"{text}." if stuck.is_only_stopped else f"{text}. {_cause(stuck)}"
 
 
 def _cause(stuck: StuckPartition) -> str:
     if stuck.is_blocked:
-        return "An open transaction begins there, and consumers with read_committed wait for its end."
+        return "An open transaction starts there, and read_committed consumers are waiting for it to complete."
     if stuck.record is None:
-        return f"The record there cannot be compared with its neighbours: {stuck.problem}."
+        return f"That record cannot be compared with its neighbors: {stuck.problem}."
     if stuck.difference is None:
-        return "The record there is like its neighbours in schema and size."
-    record = "the record there" if stuck.record.offset == stuck.place.offset else f"the record at {stuck.record.offset}"
-    lasting = " The records after it are the same, so skipping it does not help." * stuck.difference.is_lasting
+        return "That record is similar to its neighbors in schema and size."
+    record = (
+        "that record" if stuck.record.offset == stuck.place.offset else f"the record at offset {stuck.record.offset}"
+    )
+    lasting = " The same is true of later records, so skipping it will not help." * stuck.difference.is_lasting
     return f"{_difference(stuck.difference, record)}.{lasting}"
 
 
@@ -42,13 +46,13 @@ def _difference(difference: Difference, record: str) -> str:
     kind, _, part, actual, usual, _ = difference
     if kind == SIZE:
         sizes = [format_size(int(size or 0)) for size in (actual, usual)]
-        return f"The size of {record} is {sizes[0]}; its neighbours have about {sizes[1]}"
+        return f"The size of {record} is {sizes[0]}; its neighbors are about {sizes[1]}"
     if kind == MISSING:
-        return f"The {part} of {record} is null; its neighbours have one"
+        return f"The {part} of {record} is null, unlike its neighbors"
     if kind == NOT_JSON:
-        return f"The {part} of {record} is not JSON; those of its neighbours are"
-    own = "no schema" if kind == NO_SCHEMA else f"another schema, id {actual}"
-    return f"The {part} of {record} has {own}; its neighbours have {'none' if usual is None else f'schema id {usual}'}"
+        return f"The {part} of {record} is not JSON, unlike its neighbors"
+    own = "no schema" if kind == NO_SCHEMA else f"schema ID {actual}"
+    return f"The {part} of {record} has {own}; its neighbors have {'none' if usual is None else f'schema ID {usual}'}"
 
 
 def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
@@ -58,18 +62,18 @@ def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
     if stuck.is_blocked:
         return "To see its producer:", (("transactions", "describe-producers", *partition),)
     if not stuck.is_certain:
-        return "To be sure, watch it for longer:", (
+        return "To confirm, watch it for longer:", (
             ("lag", "--group", place.group, "--interval", f"{STILL_MS // 1000}"),
         )
     offset = stuck.record.offset if stuck.record else place.offset
     show = ("console-consumer", *partition, "--offset", str(offset), "--max-messages", "1")
     if stuck.difference and stuck.difference.is_lasting:
-        return "Its consumers have to learn to read such records. To see this one:", (show,)
+        return "Update the consumers to handle such records. To see this one:", (show,)
     # Without consumers nothing shows that they fail at this record. It may be the one after a skip.
     if stuck.is_only_stopped:
         return "Start its consumers.", ()
     if not place.members:
-        return "Start its consumers, and see in their logs whether they fail at this record. To see it:", (show,)
+        return "Start its consumers, and check their logs for failures on this record. To see it:", (show,)
     aside = topic[: MAX_TOPIC_LENGTH - len(ASIDE_SUFFIX)] + ASIDE_SUFFIX
     offsets = ("--from-offset", str(place.offset), "--until-offset", str(offset + 1))
     # The group may have read a record of an aborted transaction.
@@ -81,11 +85,11 @@ def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
 
 
 def _skipping_advice(stuck: StuckPartition) -> str:
-    records = "it" if stuck.skipped == 1 else f"the {stuck.skipped} records up to it"
-    steps = f"copy {records} aside, stop the consumers, and skip"
+    records = "the record" if stuck.skipped == 1 else f"the {stuck.skipped} records up to it"
+    steps = f"back up {records}, stop the consumers, and skip"
     steps += " it" if stuck.skipped == 1 else " them"
-    who = ", as a user who may read the topic" if stuck.record is None else ""
-    return f"If the logs of its consumers show that they fail at this record, {steps}{who}:"
+    who = ", as a user with Read permission on the topic" if stuck.record is None else ""
+    return f"If the consumers' logs show that this is a poison pill, {steps}{who}:"
 
 
 def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], columns: int | None) -> str:
@@ -96,7 +100,7 @@ def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], c
         lines += ["", *wrap_sentence(_named_message(stuck), columns), *wrap_sentence(advice, columns)]
         lines += (row for words in commands for row in wrap_command(line(words, cluster_options), columns, "  "))
     if omitted := len(partitions[MAX_SHOWN:]):
-        lines += ["", f"--output json has {count_of(omitted, 'more such partition')}."]
+        lines += ["", f"--output json lists {count_of(omitted, 'more stuck partition')}."]
     return "\n".join(lines)
 
 

@@ -13,8 +13,8 @@ from kcli.records.serialization.decoder import Decoded, RecordDecoder
 from kcli_protocol.messages.metadata import MetadataResponse
 
 NO_REGISTRY = (
-    "Some records begin as if they had a schema, and no schema registry is known. "
-    "If there is one: kcli context set NAME --schema-registry URL"
+    "Some records appear to have a schema ID, but no schema registry is configured. To add one: "
+    "kcli context set NAME --schema-registry URL"
 )
 
 
@@ -63,7 +63,7 @@ class DecodingFormatter(Formatter):
     def problems(self) -> list[str]:
         hints = [NO_REGISTRY] if self._lacks_registry and sys.stdout.isatty() else []
         if frame := other_frames.frame_of(self._first_plain_value or b""):
-            hints.append(f"The values begin like those of {frame.name}. To decode them: --value-schema FILE")
+            hints.append(f"The values appear to use the format of {frame.name}. To decode them: --value-schema FILE")
         return [*self.decoder.problems(), *self._census.sentences(), *hints]
 
     def _count_decoded(self, topic: str, partition: int, part: str, records: Sequence[DecodedRecord]) -> None:

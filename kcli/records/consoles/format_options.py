@@ -40,10 +40,12 @@ def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
     return together(
         click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
         click.option("--value-schema", metavar="SCHEMA", shell_complete=subjects_or_files, help=value_schema),
-        click.option("--value-type", metavar="MESSAGE", help="The Protobuf message of the values. Default: the first."),
-        click.option("--key-format", type=names, metavar="FORMAT", help="As --value-format, for keys."),
+        click.option(
+            "--value-type", metavar="MESSAGE", help="The Protobuf message type of the values. Default: the first."
+        ),
+        click.option("--key-format", type=names, metavar="FORMAT", help="Like --value-format, for keys."),
         click.option("--key-schema", metavar="SCHEMA", shell_complete=subjects_or_files, help=key_schema),
-        click.option("--key-type", metavar="MESSAGE", help="As --value-type, for keys."),
+        click.option("--key-type", metavar="MESSAGE", help="Like --value-type, for keys."),
     )
 
 
@@ -57,11 +59,11 @@ def chosen_format(part: str, named: FormatOptions, topic: str | None) -> Format:
     if file is not None and name in (None, formats.AUTOMATIC):
         name = formats.BY_FILE_ENDING.get(os.path.splitext(file)[1].lower())
         if name is None:
-            raise Usage(f"The name {file} does not say what kind of schema it is", f"Add --{part}-format.")
+            raise Usage(f"Cannot determine the schema format from the file name {file}", f"Add --{part}-format.")
     if file is not None and name not in formats.SCHEMA_TYPES:
         raise Usage(f"The format {name} has no schema", f"--{part}-schema is for avro, protobuf and json.")
     if message_type is not None and (name != "protobuf" or file is None):
-        raise Usage(f"--{part}-type names a message of a .proto file", f"Add --{part}-schema FILE.proto.")
+        raise Usage(f"--{part}-type requires a .proto file", f"Add --{part}-schema FILE.proto.")
     return Format(name or formats.AUTOMATIC, file, message_type)
 
 

@@ -46,8 +46,8 @@ def create_formatter(
     decoder = record_decoder(connection, chosen[KEY], chosen[VALUE], notation=notation, on_outage=_report_outage)
     for part, (name, schema_file, *_) in chosen.items():
         if name in ("avro", "protobuf") and schema_file is None and not decoder.has_registry:
-            advice = f"Add --{part}-schema FILE, or name a registry: kcli context set NAME --schema-registry URL."
-            raise Setup(f"--{part}-format {name} needs a schema, and no schema registry is known", advice)
+            advice = f"Add --{part}-schema FILE, or configure a registry: kcli context set NAME --schema-registry URL."
+            raise Setup(f"--{part}-format {name} needs a schema, but no schema registry is configured", advice)
     schema_ids = SchemaIds(texts.get(ID_SEPARATOR, "\t").encode(), texts.get("null.literal", "null").encode())
     prints_ids = has_deserializers and plan.is_true(texts.get(PRINT_IDS, ""))
     return DecodingFormatter(formatter, decoder, schema_ids if prints_ids else None)
@@ -69,7 +69,7 @@ def _format(part: str, named: FormatOptions, topic: str | None, texts: Mapping[s
     if not texts.get(f"{part}.deserializer"):
         return chosen
     if chosen.subject is not None or chosen.name not in (formats.AUTOMATIC, formats.BYTES):
-        raise Setup(f"--{part}-format and {part}.deserializer each name a format", "Leave one of them out.")
+        raise Setup(f"--{part}-format and {part}.deserializer both specify a format", "Use only one of them.")
     return Format(formats.BYTES)
 
 

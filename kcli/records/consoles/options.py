@@ -16,8 +16,8 @@ from kcli.records.render import console as render
 FOREVER = 1 << 62
 
 ends = together(
-    click.option("--max-messages", type=INT, metavar="N", help="Stop after so many records."),
-    click.option("--timeout-ms", type=LONG, metavar="MS", help="Stop after so long without a record."),
+    click.option("--max-messages", type=INT, metavar="N", help="Exit after N records."),
+    click.option("--timeout-ms", type=LONG, metavar="MS", help="Exit if no record arrives for this long."),
 )
 client = together(
     click.option(
@@ -25,10 +25,12 @@ client = together(
         multiple=True,
         metavar="KEY=VALUE",
         shell_complete=setting_names("client"),
-        help="One consumer setting; repeatable.",
+        help="A consumer config; repeatable.",
     ),
     click.option(
-        "--command-config", metavar="FILE", help="A file of consumer settings (security.protocol=... and so on)."
+        "--command-config",
+        metavar="FILE",
+        help="A consumer properties file, for example with authentication and TLS configs.",
     ),
     click.option(
         "--property", "old_property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --formatter-property."
@@ -63,36 +65,39 @@ def printing_options(formatters: str, more: str = "") -> Decorator:
             "--output",
             type=click.Choice(["text", "json"]),
             default="text",
-            help="text: by the formatter; json: one object per line (what is not UTF-8 is in NAME_base64, what has a "
-            "schema also in NAME_decoded). Default: text.",
+            help="text: use the formatter; json: one object per line, with binary data in NAME_base64 and decoded data "
+            "in NAME_decoded. Default: text.",
         ),
         click.option(
             "--formatter-property",
             multiple=True,
             metavar="KEY=VALUE",
             shell_complete=setting_names("formatter"),
-            help=f"What is printed; repeatable: print.timestamp, print.partition, print.offset, {more}print.headers, "
+            help="A formatter property; repeatable: "
+            f"print.timestamp, print.partition, print.offset, {more}print.headers, "
             "print.key, print.value (true), key.separator (a tab), line.separator, headers.separator (,), "
             "null.literal (null), key.deserializer, value.deserializer, headers.deserializer.",
         ),
-        click.option("--formatter-config", metavar="FILE", help="A file of such properties."),
+        click.option("--formatter-config", metavar="FILE", help="A file of formatter properties."),
         click.option("--formatter", metavar="CLASS", default=render.DEFAULT, help=formatters),
         click.option(
             "--format",
             "-f",
             metavar="TEMPLATE",
-            help="Print each record like this: %t topic, %p partition, %o offset, %T time in ms, %k key, %s value, "
+            help="A format string: %t topic, %p partition, %o offset, %T time in ms, %k key, %s value, "
             "%h headers, %K and %S sizes; \\n and \\t. For example: '%o %k %s\\n'.",
         ),
-        click.option("--key-deserializer", metavar="CLASS", help="As key.deserializer."),
-        click.option("--value-deserializer", metavar="CLASS", help="As value.deserializer."),
+        click.option("--key-deserializer", metavar="CLASS", help="Sets key.deserializer."),
+        click.option("--value-deserializer", metavar="CLASS", help="Sets value.deserializer."),
         format_options.declare(
-            automatic="the schema that a record names, if a registry is known; else bytes",
-            value_schema="The schema of values that name none, or one of an unknown registry: a file (.avsc, .proto, "
-            ".json), SUBJECT, SUBJECT@VERSION, an id, or 'topic' for TOPIC-value.",
-            key_schema="As --value-schema, for keys.",
+            automatic="the record's own schema if a registry is configured, otherwise bytes",
+            value_schema="The schema for values without a schema ID, or without a registry: "
+            "a file (.avsc, .proto, .json), SUBJECT, SUBJECT@VERSION, an ID, or 'topic' for TOPIC-value.",
+            key_schema="Like --value-schema, for keys.",
         ),
-        click.option("--schema", metavar="SCHEMA", shell_complete=subjects_or_files, help="As --value-schema."),
+        click.option(
+            "--schema", metavar="SCHEMA", shell_complete=subjects_or_files, help="The same as --value-schema."
+        ),
     )
 
 

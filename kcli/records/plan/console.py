@@ -171,7 +171,7 @@ class RecordParser:
 def _expected(separator: bytes, where: str, name: str) -> str:
     """The missing separator, and how to choose another one."""
     shown = "a tab" if separator == b"\t" else f"'{_shown(separator)}'"
-    return f"Expected {shown} {where}; --reader-property {name}=... chooses another one."
+    return f"Expected {shown} {where}; change it with --reader-property {name}=..."
 
 
 def is_true(text: str) -> bool:
@@ -187,7 +187,7 @@ def property_warnings(program: str, properties: Mapping[str, str], known: Collec
             continue
         if name not in known:
             advice = did_you_mean(name, known)
-            warnings.append(f"The {program} does not know the property '{name}'{f'. {advice}' if advice else ''}")
+            warnings.append(f"The {program} does not recognize the property '{name}'{f'. {advice}' if advice else ''}")
         elif name.startswith(FLAGS) and value.strip().lower() not in ("true", "false"):
             warnings.append(f"{name}={value} means false: only 'true' turns it on")
     return warnings

@@ -25,7 +25,7 @@ _BASE64 = {"key": "key_base64", "value": "value_base64"}
 _DECODED = {"key": "key_decoded", "value": "value_decoded"}
 _CONTENTS = ["key", "value", *_BASE64.values(), *_DECODED.values()]
 FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
-SKIP_ADVICE = "--skip-message-on-error leaves such lines out."
+SKIP_ADVICE = "--skip-message-on-error skips invalid lines."
 _NO_TIMESTAMP = -1
 _MAX_INT, _MAX_LONG = (1 << 31) - 1, (1 << 63) - 1
 _MAX_EXACT_FLOAT = 1 << 53
@@ -82,7 +82,7 @@ class JsonRecordParser:
         if doubt is None:
             return ()
         self._has_doubted_timestamp = True
-        advice = "The topic's retention may soon delete such records. A time in seconds needs three more zeros."
+        advice = "The topic's retention may soon delete such records. Timestamps must be in milliseconds, not seconds."
         if timestamp_ms > LAST_LIKELY_MS:
             advice = f"The topic's retention.ms does not delete such records. {doubt.advice}"
         return (f"Warning: in line {number}, the timestamp {doubt.message}\n{advice}",)
@@ -108,7 +108,7 @@ def _json_object(line: bytes, number: int) -> dict[str, JsonValue] | None:
         return None
     if text.startswith(b"["):
         advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli console-producer ..."
-        raise Failure(f"Line {number} is not a JSON object, but begins an array", advice)
+        raise Failure(f"Line {number} starts a JSON array, not an object", advice)
     try:
         fields = exact_json.loads(line)
     except ValueError as error:
@@ -120,12 +120,12 @@ def _json_object(line: bytes, number: int) -> dict[str, JsonValue] | None:
 
 def _check_names(fields: Mapping[str, JsonValue], number: int) -> None:
     if len(fields) > 1 and not fields.keys() & {*_CONTENTS}:
-        advice = 'A record is like {"key": "a", "value": {"id": 1}}. Without --input json, each line is a value.'
+        advice = 'A record looks like {"key": "a", "value": {"id": 1}}. Without --input json, each line is a value.'
         raise Failure(f"Line {number} has neither a key nor a value", advice)
     if unknown := sorted(fields.keys() - FIELDS - IGNORED):
         raise _invalid(number, f"has the unknown field '{unknown[0]}'")
     if not fields.keys() & {"value", "value_base64", "value_decoded"}:
-        raise _invalid(number, 'has no value: write "value": null for a record without one')
+        raise _invalid(number, 'has no value: write "value": null for a tombstone')
 
 
 def _printed_part(fields: Mapping[str, Any], name: str, number: int) -> PrintedPart:

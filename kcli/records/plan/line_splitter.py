@@ -12,7 +12,7 @@ from kcli.errors import Failure, Setup
 LF, CRLF = "lf", "crlf"
 ENDINGS = (LF, CRLF)
 MAX_LINE_BYTES = 1 << 30
-KEEP = "To keep all bytes as they are: --reader-property line.ending=lf"
+KEEP = "To keep all bytes unchanged: --reader-property line.ending=lf"
 MARKS = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
 LONGEST_MARK = max(map(len, MARKS))
 
@@ -26,7 +26,7 @@ class LineSplitter:
 
     def __init__(self, ending: str | None) -> None:
         if ending not in (None, *ENDINGS):
-            raise Setup(f"Invalid value {ending} for line.ending: it is lf or crlf")
+            raise Setup(f"Invalid value {ending} for line.ending: expected lf or crlf")
         self._ending = ending
         self.notice: str | None = None
         # The first bytes, while they may be part of a byte order mark.

@@ -183,5 +183,7 @@ def _any_case(character: str) -> bytes:
 def _header(text: str) -> tuple[str, bytes]:
     name, separator, value = text.partition("=")
     if not separator or not name:
-        raise Setup(f"--header {text}: no name and value", "Write it as NAME=VALUE, for example --header source=web.")
+        raise Setup(
+            f"--header {text}: expected a name and a value", "Write it as NAME=VALUE, for example --header source=web."
+        )
     return name, value.encode()

@@ -21,7 +21,7 @@ class TopicIdentities:
         """Raise Replaced if a topic has another id than before. Brokers before Kafka 2.8 have no topic ids."""
         for name, topic_id in _topic_ids(metadata).items():
             if self._topic_ids.setdefault(name, topic_id) != topic_id:
-                raise Replaced(f"Topic {name} was deleted and created again while this command ran.")
+                raise Replaced(f"Topic {name} was deleted and recreated while this command was running.")
 
     def follow(self, metadata: MetadataResponse) -> bool:
         """Remember the present ids instead, and return whether a topic has been replaced."""

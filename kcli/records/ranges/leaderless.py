@@ -32,9 +32,9 @@ class LeaderlessPartitions:
         if keys := self.current():
             verb = "has no leader: it was" if len(keys) == 1 else "have no leader: they were"
             command = ("topics", "--describe", "--unavailable-partitions")
-            raise Failure(f"{partition_names(keys)} {verb} not read to the end.", "See more with:", command=command)
+            raise Failure(f"{partition_names(keys)} {verb} not read to the end.", "For details:", command=command)
         if keys := sorted(self._pending()):
-            raise Failure(f"{partition_names(keys)} could not be read: their start offsets were not reported in time.")
+            raise Failure(f"{partition_names(keys)} could not be read: the request for their start offsets timed out.")
 
     def check(self) -> float:
         """Warn of partitions without a leader in two checks; return when to check again, in ms."""

@@ -12,9 +12,9 @@ LARGE_BYTES = 1_000_000_000  # a user at a terminal is asked before more is read
 SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is as new as that
 
 since = click.option(
-    "--since", metavar="TIME", help=f"Start at the first record of this time or later: {timestamps.EXAMPLES}."
+    "--since", metavar="TIME", help=f"Start at the first record at or after this time: {timestamps.EXAMPLES}."
 )
-until = click.option("--until", metavar="TIME", help="Stop before the first record of this time or later.")
+until = click.option("--until", metavar="TIME", help="Stop before the first record at or after this time.")
 last = click.option("--last", type=options.LONG, metavar="N", help="Only the last N records of each partition.")
 bounds = options.together(since, until, last)
 from_offset = click.option(
@@ -25,18 +25,21 @@ until_offset = click.option(
 )
 offset_bounds = options.together(from_offset, until_offset)
 filters = options.together(
-    click.option("--key", metavar="TEXT", help="Only records with this key, as bytes or decoded."),
-    click.option("--key-regex", metavar="REGEX", help="Only records with keys that match as a whole."),
+    click.option("--key", metavar="TEXT", help="Only records with this key, raw or decoded."),
+    click.option("--key-regex", metavar="REGEX", help="Only records whose entire key matches this regular expression."),
     click.option(
         "--grep",
         metavar="TEXT",
         multiple=True,
-        help="Only records with this text in the key, the value or a header, also decoded; repeatable: with all.",
+        help="Only records that contain this string in the key, value or a header, raw or decoded. "
+        "If repeated, all must match.",
     ),
-    click.option("--ignore-case", is_flag=True, help="With --grep: find upper and lower case."),
+    click.option("--ignore-case", is_flag=True, help="Make --grep case-insensitive."),
     click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable."),
 )
-limit_rate = click.option("--limit-rate", metavar="RATE", help="Read at most so many bytes a second: 20MB.")
+limit_rate = click.option(
+    "--limit-rate", metavar="RATE", help="Limit throughput to this many bytes per second, such as 20MB."
+)
 
 
 def parse_bounds(
@@ -61,14 +64,14 @@ def parse_bounds(
     if until is not None and until.strip().lower() != "latest":
         until_ms = parse_time(until, changes=changes, offset_option=until_option, start=since)
     if since_ms is not None and until_ms is not None and since_ms >= until_ms:
-        raise Setup(f"--since {since} is not before --until {until}", "No record can be between them.")
+        raise Setup(f"--since {since} is not before --until {until}", "The range is empty.")
     check_last(last)
     start, end = offsets or (None, None)
     for option, offset in ((from_option, start), (until_option, end)):
         if offset is not None and offset < 0:
             raise Setup(f"{option} {offset} is not an offset", "Offsets begin at 0.")
     if start is not None and end is not None and start >= end:
-        advice = f"--until-offset is the first offset that is left out: for one record, write {start + 1}."
+        advice = f"--until-offset is exclusive: for one record, use {start + 1}."
         raise Setup(f"--from-offset {start} is not before --until-offset {end}", advice)
     return Bounds(since_ms, until_ms, last, start, end)
 

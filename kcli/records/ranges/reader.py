@@ -169,7 +169,7 @@ class RangeReader:
         if first_offset <= position:
             raise Failure(
                 f"{key} ends before offset {failure.offset}.",
-                "Its log was truncated, or the topic was deleted and created again.",
+                "Its log was truncated, or the topic was deleted and recreated.",
             )
         end = first_offset if self._follow else min(first_offset, self._ranges[key].end)
         if position < end:

@@ -74,7 +74,7 @@ class RangeSource:
         keys: list[TopicPartition] = []
         for name, view in self._describe(list(topics)).items():
             if missing := sorted(set(only) - view.leaders.keys()):
-                raise Failure(f"Topic {name} has no partition {missing[0]}: its last is {max(view.leaders)}")
+                raise Failure(f"Topic {name} has no partition {missing[0]}: its last partition is {max(view.leaders)}")
             keys += [TopicPartition(name, partition) for partition in sorted(set(only) or view.leaders)]
         return keys
 
@@ -115,7 +115,7 @@ class RangeSource:
         deadline_ms, retry_ms = network.now_ms() + self._settings.api_ms, 0.0
         while missing := [key for key in epochs if key not in ends or ends[key].error in RETRIABLE]:
             if network.now_ms() >= deadline_ms:
-                raise Unreachable(f"The leaders of {partition_names(missing)} have not answered in time.")
+                raise Unreachable(f"Timed out waiting for the leaders of {partition_names(missing)}.")
             if network.now_ms() >= retry_ms and in_flight <= ends.keys():
                 for key in missing:
                     ends.pop(key, None)
@@ -222,7 +222,7 @@ class RangeSource:
         network.keep_metadata_of(topics)
         while network.metadata_at == former_ms or not all(map(self._is_described, names)):
             if network.now_ms() >= deadline_ms:
-                raise Unreachable(f"No broker has described {few_of(names)} in time.")
+                raise Unreachable(f"Timed out waiting for the metadata of {few_of(names)}.")
             if network.metadata_at != former_ms:
                 network.refresh_metadata()
             network.poll(deadline_ms - network.now_ms())
@@ -282,7 +282,7 @@ def describe_open_transactions(stable: Mapping[TopicPartition, int], ends: Mappi
     topic, partition = blocked[0]
     command = ("transactions", "describe-producers", "--topic", topic, "--partition", str(partition))
     return [
-        f"Open transactions hold back the records of {few_of(positions)}",
+        f"Open transactions are blocking the records of {few_of(positions)}",
         f"To see their producers: {suggestions.suggest_command(*command)}",
     ]
 

@@ -48,7 +48,7 @@ class Schema(NamedTuple):
         subject  the one that was requested; it gives the context if the response names none
         """
         if not isinstance(fields["schema"], str):
-            raise TypeError("the schema is not a text")
+            raise TypeError("the schema is not a string")
         references = (
             Reference(str(row["name"]), str(row["subject"]), int(row["version"]))
             for row in fields.get("references") or ()

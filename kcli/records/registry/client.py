@@ -32,7 +32,7 @@ RETRY_PAUSES_S = (0.2, 1.0)
 SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND, CONFIG_NOT_FOUND = 40401, 40403, 40408
 # The requests that only read: each GET, the look-up of a schema in a subject, and the check of its compatibility.
 READING = re.compile(r"GET .*|POST /subjects/[^/]+|POST /compatibility/.*")
-_LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client's properties, and the rights of that user."
+_LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client properties, and the user's permissions."
 Value = TypeVar("Value")
 
 
@@ -214,7 +214,7 @@ class RegistryClient:
         try:
             return parse(content)
         except (KeyError, TypeError, ValueError) as error:
-            raise self._not_a_registry(f"its response to {method} {path} has other fields") from error
+            raise self._not_a_registry(f"its response to {method} {path} has unexpected fields") from error
 
     def _setting(self, kind: str, field: str, subject: str | None) -> str:
         try:
@@ -249,9 +249,9 @@ class RegistryClient:
             return response
         is_untrusted = any("CERTIFICATE_VERIFY_FAILED" in problem for problem in problems)
         advice = (
-            "Set schema.registry.ssl.truststore.location to the certificate of its authority."
+            "Set schema.registry.ssl.truststore.location to a truststore with the registry's CA certificate."
             if is_untrusted
-            else "Check schema.registry.url, and that the registry runs."
+            else "Check schema.registry.url, and that the registry is running."
         )
         raise RegistryUnreachable(f"The schema registry at {'; '.join(problems)}", advice)
 
@@ -267,7 +267,7 @@ class RegistryClient:
         except (KeyError, TypeError, ValueError, RecursionError):
             code, message = status, ""
         if status in (401, FORBIDDEN):
-            refused = f"The schema registry at {self.url} refuses the login: {message or f'HTTP status {status}'}"
+            refused = f"The schema registry at {self.url} denied access: {message or f'HTTP status {status}'}"
             return RegistryRefused(status, code, refused[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)
         if status in BUSY:
             return RegistryUnreachable(f"The schema registry at {self.url} is not available: HTTP status {status}")
@@ -277,8 +277,8 @@ class RegistryClient:
         return RegistryRefused(status, code, message[:MAX_MESSAGE_CHARACTERS])
 
     def _not_a_registry(self, reason: str) -> RegistryUnreachable:
-        advice = "Check schema.registry.url. Apicurio has this interface below /apis/ccompat/v7."
-        return RegistryUnreachable(f"{self.url} does not answer like a schema registry: {reason}", advice)
+        advice = "Check schema.registry.url. Apicurio serves this API under /apis/ccompat/v7."
+        return RegistryUnreachable(f"{self.url} does not respond like a schema registry: {reason}", advice)
 
 
 def _segment(name: str | int) -> str:
@@ -302,7 +302,7 @@ def _subject_versions(rows: Iterable[Mapping[str, Any]]) -> list[tuple[str, int]
 def _incompatibilities(fields: Mapping[str, Any]) -> list[str]:
     if fields["is_compatible"]:
         return []
-    return _texts(fields.get("messages") or ["The registry gives no reason."])
+    return _texts(fields.get("messages") or ["The registry gave no reason."])
 
 
 def _texts(content: object) -> list[str]:

@@ -27,7 +27,7 @@ LISTENER = "schema.registry.listener"  # a setting of kcli's brokers
 LOG_DIRS, FOLDER_URL = "log.dirs", "file://"
 LOOKUP_TIMEOUT_MS = 3_000
 ALL_ADDRESSES = ("", "0.0.0.0", "[::]")
-HOW_TO_NAME_ONE = f"Name one: kcli context set NAME --schema-registry URL, or --command-property {URL}=URL."
+HOW_TO_NAME_ONE = f"Configure one with kcli context set NAME --schema-registry URL, or --command-property {URL}=URL."
 
 
 def schema_source(connection: Connection) -> SchemaSource | None:
@@ -56,7 +56,7 @@ def find_registry(connection: Connection) -> "RegistryClient | None":
     if url is None:
         return _local_registry(connection, _local_brokers(connection))
     if url.startswith(FOLDER_URL):
-        raise Setup(f"{url} is a folder: it only serves to decode and encode records", HOW_TO_NAME_ONE)
+        raise Setup(f"{url} is a directory, which can only be used to decode and encode records", HOW_TO_NAME_ONE)
     return _client(connection, connection.settings) if url else None  # an empty address turns it off
 
 
@@ -79,8 +79,8 @@ def require_registry(connection: Connection) -> "RegistryClient":
                 admin.describe_cluster()  # raises if the cluster is down, which is the real problem then
             if folder := _folder_of_clone(_local_brokers(connection)):
                 raise _only_a_folder(connection, folder)
-            advice += " A local cluster serves one after: kcli cluster down; kcli cluster up --schema-registry"
-        raise Setup(f"No schema registry is known for the cluster at {connection.named}", advice)
+            advice += " To enable it in a local cluster: kcli cluster down; kcli cluster up --schema-registry"
+        raise Setup(f"No schema registry is configured for the cluster at {connection.named}", advice)
     return registry
 
 
@@ -97,8 +97,9 @@ def readable_registry(connection: Connection) -> "RegistryClient | FolderReader"
 def _only_a_folder(connection: Connection, folder: str) -> Setup:
     directory = f"--dir {shlex.quote(os.path.dirname(folder))}"
     return Setup(
-        f"The clone at {connection.named} has no schema registry, only a folder from which schemas can be read",
-        f"To serve one with them: kcli cluster down {directory}; kcli cluster up --schema-registry {directory}",
+        f"The clone at {connection.named} has no schema registry, only a read-only schema directory",
+        f"To start a registry with these schemas: kcli cluster down {directory}; "
+        f"kcli cluster up --schema-registry {directory}",
     )
 
 

@@ -43,7 +43,9 @@ class SchemaFolder:
         for candidate in (path, unquote(path)):
             if os.path.exists(os.path.join(candidate, FILE)):
                 return cls(candidate)
-        raise Setup(f"{path} is no folder with a {FILE}", "kcli cluster up --from writes one: DIR/clone-schemas.")
+        raise Setup(
+            f"{path} is not a directory that contains {FILE}", "kcli cluster up --from creates one: DIR/clone-schemas."
+        )
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
         return self._schema(schema_id, subject, [context_of(subject)])

@@ -85,7 +85,7 @@ class RegistryLogin:
         if not host:
             return None
         if not re.fullmatch(r"[\w.-]+|\[?[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*\]?", host):
-            raise Setup(f"{PREFIX}{PROXY_HOST} is not the name of a host", "Write it without http://, login and port.")
+            raise Setup(f"{PREFIX}{PROXY_HOST} is not a valid host name", "Omit the scheme, credentials and port.")
         if not (re.fullmatch(r"[0-9]{1,5}", port) and 0 < int(port) < 1 << 16):
             raise Setup(f"{PREFIX}{PROXY_HOST} needs a port", f"Set {PREFIX}{PROXY_PORT} to a number from 1 to 65535.")
         return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
@@ -120,7 +120,7 @@ class RegistryLogin:
             case "STATIC_TOKEN":
                 token = self._required(TOKEN)
                 if not (token.isascii() and token.isprintable()):
-                    raise Setup(f"{TOKEN} has characters that no token has", "Copy it again, as one line.")
+                    raise Setup(f"{TOKEN} contains invalid characters", "Copy it again, as one line.")
                 return lambda: f"Bearer {token}"
             case "OAUTHBEARER":
                 for name in (ISSUER, "bearer.auth.client.id", "bearer.auth.client.secret"):
@@ -142,9 +142,9 @@ class RegistryLogin:
 
     def _required(self, name: str) -> str:
         if not self._settings.get(name):
-            raise Setup(f"The login at the schema registry needs {name}", "Add it to the client's properties.")
+            raise Setup(f"Schema registry authentication requires {name}", "Add it to the client properties.")
         return self._settings[name]
 
 
 def _as_setup(error: SecurityError) -> Setup:
-    return Setup(f"Cannot log in at the schema registry: {error.message}", error.advice)
+    return Setup(f"Cannot authenticate to the schema registry: {error.message}", error.advice)

@@ -321,7 +321,7 @@ def _decoder(name: str, complain: Callable[[str], None]) -> Decode | None:
     if short in ("ByteArrayDeserializer", "ByteBufferDeserializer"):  # Java prints their address or size
         return None
     if short not in _DECODERS:
-        complain(f"Unable to instantiate a deserializer from {name}; the bytes are printed as they are")
+        complain(f"Unable to instantiate a deserializer from {name}; printing raw bytes")
         return None
     return _DECODERS[short]
 

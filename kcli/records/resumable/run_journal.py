@@ -34,7 +34,7 @@ class RunJournal:
                     fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 except BlockingIOError:
                     message = f"Another kcli {self._tool} is writing the same records."
-                    raise Failure(message, "Wait until it has ended, or stop it.") from None
+                    raise Failure(message, "Wait for it to finish, or stop it.") from None
             yield
         finally:
             os.close(handle)
@@ -46,7 +46,7 @@ class RunJournal:
         try:
             document: Document = documents.load(self.path, f"journal-{self._tool}")
         except Setup as error:
-            advice = f"Without {self.path} the next run starts anew, and may write records a second time."
+            advice = f"Without {self.path} the next run starts over, and may produce duplicates."
             raise Failure(error.message, advice) from error
         return document
 
@@ -67,5 +67,5 @@ class RunJournal:
         except OSError as error:
             raise Failure(
                 f"The journal {self.path} cannot be written: {error.strerror}.",
-                "A run needs it to be continued. XDG_STATE_HOME names another folder.",
+                "It is required to resume a run. Set XDG_STATE_HOME to use another directory.",
             ) from error

@@ -62,8 +62,8 @@ def producer_settings(settings: Mapping[str, str]) -> ProducerSettings:
     result = ProducerSettings.of(settings)
     if not result.idempotence:
         raise Setup(
-            "The client settings turn idempotence off, without which records may be lost or written twice.",
-            "Leave out enable.idempotence, acks, retries and max.in.flight.requests.per.connection.",
+            "The client configs disable idempotence, so records could be lost or duplicated.",
+            "Remove enable.idempotence, acks, retries and max.in.flight.requests.per.connection.",
         )
     return result
 

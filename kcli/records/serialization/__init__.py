@@ -13,8 +13,8 @@ Headers = Sequence[tuple[str, bytes | None]]
 KEY, VALUE = "key", "value"
 # Gets what is odd about a key or value that can still be shown. The text can follow "1 value has".
 Remark = Callable[[str], None]
-INVALID_TEXT = "a text that is not UTF-8; its invalid bytes are shown as U+FFFD"
-UNKNOWN_FIELDS = "fields that the schema lacks; they are left out"
+INVALID_TEXT = "a string that is not valid UTF-8; its invalid bytes are shown as U+FFFD"
+UNKNOWN_FIELDS = "fields that are not in the schema; they are omitted"
 
 
 class Notation(enum.Enum):

@@ -60,11 +60,11 @@ class AvroCodec:
             raise
         # Old releases of fastavro raise the second.
         except (EOFError, StopIteration) as error:
-            raise Undecodable("it ends too early for its schema") from error
+            raise Undecodable("it is too short for its schema") from error
         except RecursionError as error:
             raise Undecodable("it is nested too deeply") from error
         except (ValueError, LookupError, OverflowError, TypeError) as error:
-            raise Undecodable("it does not fit its schema") from error
+            raise Undecodable("it does not match its schema") from error
         if stream.tell() != len(payload):
             raise Undecodable("it is longer than its schema allows")
         return value

@@ -65,7 +65,7 @@ class AvroSchema:
         except KeyError as error:
             raise InvalidSchema(f"a type or a field has no {error}") from error
         except (TypeError, AttributeError, RecursionError) as error:
-            raise InvalidSchema("it does not have the form of an Avro schema") from error
+            raise InvalidSchema("it is not a valid Avro schema") from error
 
     def _type(self, schema: Any, namespace: str) -> AvroType:
         if isinstance(schema, list):

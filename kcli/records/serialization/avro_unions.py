@@ -141,7 +141,7 @@ class Union(AvroType):
             fitting = self._fitting_branches(candidates, value, choices, errors)
             if len(fitting) > 1:
                 names = [self._branches[choice.branch].name for choice in fitting]
-                raise AmbiguousValue(f'it fits {" and ".join(names)}. Name one of them: {{"{names[0]}": ...}}')
+                raise AmbiguousValue(f'it matches {" and ".join(names)}. Specify the branch: {{"{names[0]}": ...}}')
             if fitting:
                 return fitting[0]
         nearest = max(errors, key=lambda error: len(error.path), default=None)

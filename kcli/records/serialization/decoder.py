@@ -139,7 +139,7 @@ class RecordDecoder:
                 return Decoded(value, str(value).encode() if is_text else _dumps()(value), schema)
             frame = framing.frame_of(data, headers, part)
             if frame is None and self.has_named_format(part):
-                raise Undecodable("it names no schema of the registry")
+                raise Undecodable("it has no schema ID")
             if frame is None or not self._formats[part].uses_registry or not self.has_registry:
                 return None
             reading, payload = self._schemas.reading(frame, part, topic)

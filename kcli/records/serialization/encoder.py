@@ -97,14 +97,16 @@ class Encoder(NamedTuple):
         elif is_unchanged:
             return self.prefix + original
         if INVALID_TEXT in remarks and "\ufffd".encode() in text:
-            raise InvalidValue("one of its texts was not UTF-8, and has U+FFFD for the lost bytes. Correct that text")
+            raise InvalidValue(
+                "one of its strings was not valid UTF-8, and has U+FFFD in place of the lost bytes. Correct that string"
+            )
         return self.prefix + payload
 
     def _parse(self, text: bytes) -> JsonValue:
         try:
             return text.decode() if self.is_text else exact_json.loads(text)
         except UnicodeDecodeError as error:
-            raise InvalidValue("it is not text in UTF-8") from error
+            raise InvalidValue("it is not valid UTF-8") from error
         except ValueError as error:
             raise InvalidValue(f"it is not JSON: {error}") from error
 
@@ -155,11 +157,9 @@ def _protobuf_encoder(messages: "ProtobufSchema", message_type: str | None, sche
             if message_type is not None:
                 return default
             problem = f"it is a {name}, but the schema has {few_of(messages.message_names)}"
-            raise InvalidValue(
-                f"{problem}. To write it as one of these, name that with --value-type or --key-type"
-            ) from None
+            raise InvalidValue(f"{problem}. To produce it as one of these, use --value-type or --key-type") from None
         if message_type is not None and indexes != default.indexes:
-            raise InvalidValue(f"it is a {name}, but the options name the message {message_type}")
+            raise InvalidValue(f"it is a {name}, but the options specify the message type {message_type}")
         return encoder_at(indexes)
 
     return default._replace(for_message=for_message)

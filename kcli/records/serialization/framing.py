@@ -100,7 +100,7 @@ def read_unsigned_varint(data: bytes, position: int) -> tuple[int, int]:
         number |= (byte & 0x7F) << 7 * size
         if byte < 0x80:
             return number, position + size + 1
-    raise Undecodable("it ends too early")
+    raise Undecodable("it is truncated")
 
 
 def varint(number: int) -> bytes:

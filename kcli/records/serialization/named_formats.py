@@ -50,8 +50,8 @@ def _subject_reader(
     from kcli.records.serialization.encoder import find_schema  # it imports orjson, which is slow to import
 
     if source is None:
-        advice = "If it is a subject, name its registry: kcli context set NAME --schema-registry URL"
-        raise Setup(f"There is no file {name}, and no schema registry is known", advice)
+        advice = "If it is a subject, configure its registry: kcli context set NAME --schema-registry URL"
+        raise Setup(f"There is no file {name}, and no schema registry is configured", advice)
     schema = find_schema(source, name, message_type).schema
     with formats.using_schema(name):
         if schema.type == PROTOBUF:

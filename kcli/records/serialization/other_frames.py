@@ -48,5 +48,5 @@ def payload_of(data: bytes) -> bytes | None:
     except zlib.error as error:
         raise Undecodable("it cannot be decompressed") from error
     if not decompressor.eof:
-        raise Undecodable(f"it ends too early, or has more than {MAX_DECOMPRESSED_BYTES >> 20} MB when decompressed")
+        raise Undecodable(f"it is truncated, or larger than {MAX_DECOMPRESSED_BYTES >> 20} MB when decompressed")
     return payload

@@ -22,7 +22,7 @@ class TextCodec:
         try:
             return payload.decode()
         except UnicodeDecodeError as error:
-            raise Undecodable("it is not text in UTF-8") from error
+            raise Undecodable("it is not valid UTF-8") from error
 
     def encode(self, value: JsonValue) -> bytes:
         return value.encode() if isinstance(value, str) else exact_json.dumps(value)
@@ -38,7 +38,7 @@ class NumberCodec:
 
     def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         if len(payload) != self._layout.size:
-            raise Undecodable(f"it does not have {self._layout.size} bytes")
+            raise Undecodable(f"it is not {self._layout.size} bytes long")
         return self._to_json(self._layout.unpack(payload)[0])
 
     def encode(self, value: JsonValue) -> bytes:
@@ -81,7 +81,7 @@ class MessagePackCodec:
         try:
             return bytes(msgpack.packb(value))
         except (ValueError, OverflowError) as error:
-            raise InvalidValue(f"MessagePack cannot hold it: {error}") from error
+            raise InvalidValue(f"MessagePack cannot encode it: {error}") from error
 
 
 def _with_text_keys(pairs: list[tuple[object, object]]) -> dict[str, object]:

@@ -94,7 +94,7 @@ class ProtobufSchema:
         matches = exact or [indexes for indexes, full_name in self._names.items() if full_name.endswith(f".{name}")]
         if len(matches) != 1:
             problem = "several messages" if matches else "no message"
-            raise InvalidSchema(f"it has {problem} of the name {name}. Choose from {few_of(self.message_names)}")
+            raise InvalidSchema(f"it has {problem} named {name}. Choose from {few_of(self.message_names)}")
         return matches[0]
 
     @property

@@ -51,12 +51,12 @@ def _main_file(files: Sequence[FileDescriptorProto], message_type: str | None) -
     imported = {name for file in files for name in file.dependency}
     roots = [file for file in files if file.name not in imported and file.message_type]
     if message_type is None:
-        candidates, problem = roots, "it has several files, so name a message with --value-type or --key-type"
+        candidates, problem = roots, "it has several files, so specify a message type with --value-type or --key-type"
     else:
         messages = [(name, file) for file in files for name, _ in proto_compiler.messages_of(file)]
         exact = [file for name, file in messages if name == message_type.lstrip(".")]
         candidates = exact or [file for name, file in messages if name.endswith(f".{message_type}")]
-        problem = f"it has {'several messages' if candidates else 'no message'} of the name {message_type}"
+        problem = f"it has {'several messages' if candidates else 'no message'} named {message_type}"
     if len(candidates) == 1:
         return candidates[0]
     names = [name for file in roots for name, _ in proto_compiler.messages_of(file)]

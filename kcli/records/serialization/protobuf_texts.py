@@ -32,7 +32,7 @@ def with_valid_texts(descriptor: Descriptor, payload: bytes) -> bytes:
             raise DecodeError(f"there is no wire type {wire_type}")
         position = end
     if position > len(payload):
-        raise DecodeError("the message ends too early")
+        raise DecodeError("the message is truncated")
     return b"".join(pieces)
 
 

@@ -89,7 +89,7 @@ class SchemaCache:
             raise Undecodable("the schema registry cannot be used")
         if schema_id not in unusable:
             if len(unusable) >= MAX_UNKNOWN_SCHEMAS:
-                raise Undecodable(f"the schema registry did not have {MAX_UNKNOWN_SCHEMAS} other schemas")
+                raise Undecodable(f"lookups were suspended after {MAX_UNKNOWN_SCHEMAS} unknown schema IDs")
             try:
                 unframe = self._fetch(schema_id, subjects.of_topic(topic, part))
                 return _remember(self._schemas, (topic, part, schema_id), unframe)

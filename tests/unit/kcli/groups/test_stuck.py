@@ -35,7 +35,7 @@ NOW_MS = 1_800_000_000_000
 AVRO = SchemaId(2)
 PLACE = Standstill("billing", 1, TopicPartition("orders", 4), 20, 40, watched_ms=1000, ahead=5, standing=0)
 WATCHED = PLACE._replace(watched_ms=STILL_MS)
-STANDS = "Group G stands still at offset 20 of P, with a lag of 20, while it has moved on in 5 other partitions. "
+STANDS = "Group G is stuck at offset 20 of P, with a lag of 20, while it has made progress in 5 other partitions. "
 
 
 def log(changes=(), usual=AVRO, age_ms=60_000):
@@ -56,16 +56,16 @@ def commands(place, surroundings):
 @pytest.mark.parametrize(
     ("change", "usual", "sentence"),
     [
-        ({"value": JSON}, AVRO, "The value of the record there has no schema; its neighbours have schema id 2."),
+        ({"value": JSON}, AVRO, "The value of that record has no schema; its neighbors have schema ID 2."),
         (
             {"value": SchemaId(7)},
             AVRO,
-            "The value of the record there has another schema, id 7; its neighbours have schema id 2.",
+            "The value of that record has schema ID 7; its neighbors have schema ID 2.",
         ),
-        ({"value": AVRO}, JSON, "The value of the record there has another schema, id 2; its neighbours have none."),
-        ({"value": OTHER}, JSON, "The value of the record there is not JSON; those of its neighbours are."),
-        ({"key": NULL}, AVRO, "The key of the record there is null; its neighbours have one."),
-        ({"size": 900_000}, AVRO, "The size of the record there is 900.0 kB; its neighbours have about 100 bytes."),
+        ({"value": AVRO}, JSON, "The value of that record has schema ID 2; its neighbors have none."),
+        ({"value": OTHER}, JSON, "The value of that record is not JSON, unlike its neighbors."),
+        ({"key": NULL}, AVRO, "The key of that record is null, unlike its neighbors."),
+        ({"size": 900_000}, AVRO, "The size of that record is 900.0 kB; its neighbors are about 100 bytes."),
     ],
 )
 def test_a_record_that_differs_needs_no_watching(change, usual, sentence):
@@ -75,7 +75,7 @@ def test_a_record_that_differs_needs_no_watching(change, usual, sentence):
 def test_an_ordinary_record_is_skipped_only_after_watching():
     assert explained(PLACE, log()).startswith("Group G may be stuck at offset 20")
     assert commands(PLACE, log()) == ["lag --group billing --interval 10"]
-    assert explained(WATCHED, log()) == "The record there is like its neighbours in schema and size."
+    assert explained(WATCHED, log()) == "That record is similar to its neighbors in schema and size."
     assert commands(WATCHED, log()) == [
         "copy --topic orders --partition 4 --from-offset 20 --until-offset 21 --to-topic orders-skipped --create",
         "consumer-groups --reset-offsets --group billing --topic orders:4 --to-offset 21 --execute",
@@ -84,22 +84,22 @@ def test_an_ordinary_record_is_skipped_only_after_watching():
 
 def test_every_skipped_record_is_copied_if_the_odd_one_comes_later():
     surroundings = log({23: {"value": JSON}})
-    assert explained(WATCHED, surroundings).startswith("The value of the record at 23 has no schema")
+    assert explained(WATCHED, surroundings).startswith("The value of the record at offset 23 has no schema")
     copy, skip = commands(WATCHED, surroundings)
     assert ("--from-offset 20 --until-offset 24" in copy, "--to-offset 24" in skip) == (True, True)
 
 
 def test_skipping_is_no_advice_for_a_new_schema_or_an_open_transaction():
     new_schema = log({offset: {"value": SchemaId(3)} for offset in range(20, 40)})
-    assert explained(PLACE, new_schema).endswith("The records after it are the same, so skipping it does not help.")
+    assert explained(PLACE, new_schema).endswith("The same is true of later records, so skipping it will not help.")
     assert commands(PLACE, new_schema) == ["console-consumer --topic orders --partition 4 --offset 20 --max-messages 1"]
     for blocked in (log()._replace(stable_offset=20), Surroundings(None, 20, "no right")):
         assert commands(PLACE, blocked) == ["transactions describe-producers --topic orders --partition 4"]
 
 
 def test_without_the_right_to_read_the_place_is_named():
-    forbidden = Surroundings(None, 40, "this user may not read the topic")
-    expected = "The record there cannot be compared with its neighbours: this user may not read the topic."
+    forbidden = Surroundings(None, 40, "this user has no Read permission on the topic")
+    expected = "That record cannot be compared with its neighbors: this user has no Read permission on the topic."
     assert explained(WATCHED, forbidden) == expected
 
 

@@ -99,5 +99,5 @@ def test_the_indexes_that_a_running_server_has_in_memory_are_reported(
     assert run(["dump-log", "--files", f"{tmp_path}/{STEM}.index"]) == 1
     assert capfdbinary.readouterr().err.decode() == (
         f"Invalid max index size: -1\nThere is no file {tmp_path}/{STEM}.index.\n"
-        "A running kcli server keeps the newest segment's indexes in memory, and writes them when it stops.\n"
+        "A running kcli server keeps the active segment's indexes in memory, and writes them when it stops.\n"
     )

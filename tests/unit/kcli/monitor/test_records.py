@@ -125,7 +125,7 @@ def test_a_selection_is_a_command_of_the_console_consumer(fields: dict[str, str]
         ({"partition": "9" * 5000}, "not a whole number"),
         ({"offset": "3"}, "An offset needs a partition"),
         ({"since": "tuesday"}, "tuesday is not a time"),
-        ({"header": "a"}, "no name and value"),
+        ({"header": "a"}, "expected a name and a value"),
         ({"cursor": "1,2"}, "not the cursor of a search"),
     ],
 )

@@ -90,7 +90,7 @@ def test_a_topic_that_is_created_again_ends_the_reading() -> None:
     with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
         reader = source.read(source.resolve([T0]), follow=True)
         cluster.ids["t"] = UUID(int=99)
-        with pytest.raises(Failure, match="Topic t was deleted and created again"):
+        with pytest.raises(Failure, match="Topic t was deleted and recreated"):
             list(reader)
 
 
@@ -118,7 +118,7 @@ def test_missing_topics_and_partitions_are_named() -> None:
         with pytest.raises(UnknownTopic) as missing:
             source.partitions(["order"])
         assert missing.value.lines == ("Topic order does not exist", "Did you mean orders?")
-        with pytest.raises(Failure, match="Topic orders has no partition 2: its last is 1"):
+        with pytest.raises(Failure, match="Topic orders has no partition 2: its last partition is 1"):
             source.partitions(["orders"], only=[2])
 
 

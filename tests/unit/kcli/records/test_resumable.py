@@ -70,7 +70,7 @@ def test_nothing_is_written_to_another_topic_of_the_same_name() -> None:
     with LogCluster({"t": 1}) as cluster, process(cluster) as writer:
         writer.starts([T0])
         cluster.ids["t"] = UUID(int=99)
-        with pytest.raises(Replaced, match="Topic t was deleted and created again"):
+        with pytest.raises(Replaced, match="Topic t was deleted and recreated"):
             writer.write_until_refused({T0: BATCHES})
         assert cluster.values() == []
 
@@ -122,7 +122,7 @@ def test_a_refused_batch_that_cannot_be_divided_is_refused_as_a_whole() -> None:
 
 
 def test_settings_without_idempotence_are_refused() -> None:
-    with pytest.raises(Setup, match="turn idempotence off"):
+    with pytest.raises(Setup, match="disable idempotence"):
         producer_settings({"acks": "1"})
 
 

@@ -68,7 +68,7 @@ def test_the_schema_registry_takes_the_passwords_and_acls_of_the_cluster(folder:
     assert "lacks the permission Write" in as_user("bob", *change)[1]
     assert as_user("admin", *change)[0] == 0
     code, output = as_user("bob", "schemas", "list", "--command-property", "basic.auth.user.info=bob:guess")
-    assert (code, "refuses the login: Unauthorized" in output) == (1, True)
+    assert (code, "denied access: Unauthorized" in output) == (1, True)
 
 
 def test_only_the_owner_can_read_passwords_and_records(folder: Path) -> None:

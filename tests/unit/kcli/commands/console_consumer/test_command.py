@@ -81,7 +81,7 @@ def test_records_behind_an_open_transaction_are_reported(kcli: Kcli) -> None:
     out, err, code = kcli.consume("--from-beginning --until latest --isolation-level read_committed")
     assert (len(out.splitlines()), code) == (7, 0)
     assert err.splitlines() == [
-        "Open transactions hold back the records of t-0 from offset 7 on",
+        "Open transactions are blocking the records of t-0 from offset 7 on",
         "To see their producers: kcli transactions describe-producers --topic t --partition 0 "
         f"--bootstrap-server {kcli.cluster.bootstrap}",
         "Processed a total of 7 messages",
@@ -215,7 +215,7 @@ def test_an_unprintable_record_stops_reading_after_the_total(kcli: Kcli) -> None
     assert err.splitlines() == [
         "Processed a total of 2 messages",
         "Size of data received by IntegerDeserializer is not 4",
-        "It is the record of t-0 at offset 1. --skip-message-on-error leaves it out.",
+        "The record is in t-0 at offset 1. --skip-message-on-error skips it.",
     ]
 
 
@@ -225,7 +225,7 @@ def test_unprintable_records_can_be_skipped(kcli: Kcli) -> None:
     out, err, code = kcli.consume(options)
     assert (out, code) == (b"825373492\n875770417\n", 0)
     assert err.splitlines() == [
-        "Skipped the record of t-0 at offset 1: Size of data received by IntegerDeserializer is not 4",
+        "Skipped the record in t-0 at offset 1: Size of data received by IntegerDeserializer is not 4",
         "Processed a total of 3 messages",
     ]
 
@@ -255,7 +255,7 @@ def test_unused_formatter_properties_are_reported(kcli: Kcli) -> None:
     assert (out, err.splitlines(), code) == (
         b"v\n",
         [
-            "The formatter does not know the property 'print.keys'. Did you mean print.key?",
+            "The formatter does not recognize the property 'print.keys'. Did you mean print.key?",
             "print.offset=yes means false: only 'true' turns it on",
             "Processed a total of 1 messages",
         ],
@@ -266,7 +266,7 @@ def test_unused_formatter_properties_are_reported(kcli: Kcli) -> None:
 def test_a_search_says_what_it_has_covered(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(20))
     fill(kcli.cluster, (b"ann", b"Eleven"), (b"bob", b"twelve"))
-    searched = "Searched 22 records of 1 partition, written from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
+    searched = "Searched 22 records of 1 partition, with timestamps from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
     for options, values in (
         ("--grep 1", b"1 10 11 12 13 14 15 16 17 18 19"),
         ("--grep 1 --grep 7", b"17"),
@@ -281,7 +281,7 @@ def test_a_search_says_what_it_has_covered(kcli: Kcli) -> None:
         assert err.splitlines() == [f"Processed a total of {count} messages", f"{searched}: {matches}."]
     _, err, _ = kcli.consume("--from-beginning --grep 1 --max-messages 2")
     assert err.splitlines()[1] == (
-        "Searched 20 records of 1 partition, written from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z: "
+        "Searched 20 records of 1 partition, with timestamps from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z: "
         "2 records match. --max-messages ended the search."
     )
 

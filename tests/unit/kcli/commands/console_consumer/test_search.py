@@ -9,7 +9,7 @@ from kcli.client.producer.partitioner import partition_for_key
 from tests.support.consoles import SECONDS, fill, numbers
 from tests.support.log_broker import OUT_OF_RANGE
 
-SECOND = "written from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
+SECOND = "with timestamps from 1970-01-01T00:00:01Z to 1970-01-01T00:00:01Z"
 
 
 def test_the_partition_of_a_key_is_read_first_and_the_others_afterwards(kcli):
@@ -21,7 +21,7 @@ def test_the_partition_of_a_key_is_read_first_and_the_others_afterwards(kcli):
     assert (int(out.split()[0]), sorted(out.split()), code) == (expected, [b"0", b"1", b"2", b"3"], 0)
     assert err.splitlines()[1] == (
         f"Searched 8 records of 4 partitions, {SECOND}: 4 records match. "
-        f"Read first, because the default partitioner puts this key there: many-{expected}."
+        f"Searched first, because the default partitioner assigns this key there: many-{expected}."
     )
 
 
@@ -38,8 +38,7 @@ def test_a_partition_without_a_leader_is_named(kcli):
     out, err, code = kcli("console-consumer --topic two --from-beginning --until latest --key ann --timeout-ms 100")
     assert (out, code) == (b"a\n", 1)
     assert err.splitlines()[-1] == (
-        f"Searched 1 record of 2 partitions, {SECOND}: 1 record matches. "
-        f"Skipped for lack of a leader: two-{leaderless}."
+        f"Searched 1 record of 2 partitions, {SECOND}: 1 record matches. Skipped offline partitions: two-{leaderless}."
     )
 
 
@@ -57,7 +56,7 @@ def test_records_that_are_deleted_meanwhile_are_counted_and_the_rest_is_searched
     assert (out, code) == (b"late 1\n", 0)
     assert err.splitlines()[-1] == (
         f"Searched 1 record of 1 partition, {SECOND}: 1 record matches. "
-        "Skipped because records were deleted meanwhile: 10 offsets of t-0."
+        "Skipped because records were deleted during the search: 10 offsets of t-0."
     )
 
 
@@ -108,7 +107,10 @@ def test_last_names_newest_if_its_filter_leaves_nothing(kcli):
     fill(kcli.cluster, (b"d7", b"a"), (b"d8", b"b"))
     out, err, code = kcli.consume("--key d7 --last 1")
     assert (out, code) == (b"", 0)
-    assert err.splitlines()[-1] == "--last filters the end of each partition. For the last matches, use --newest 1."
+    assert (
+        err.splitlines()[-1]
+        == "--last only searches the last records of each partition. For the newest matches, use --newest 1."
+    )
 
 
 @pytest.mark.parametrize("start", ["--last 2", "--newest 2", "--last 2 --since 0"])
@@ -125,7 +127,7 @@ def test_on_a_terminal_a_short_form_has_no_count_and_wraps_its_sentences(kcli):
     assert kcli.on_terminal("consume t --last 1 --property print.offset=true") == (["Offset:2\t2"], 0)
     assert kcli.on_terminal("consume t --grep 1 --until latest")[0] == [
         "1",
-        "Searched 3 records of 1 partition, written from 1970-01-01T00:00:01Z to",
+        "Searched 3 records of 1 partition, with timestamps from 1970-01-01T00:00:01Z to",
         "1970-01-01T00:00:01Z: 1 record matches.",
     ]
     assert kcli.on_terminal("console-consumer --topic t --last 1")[0] == ["2", "Processed a total of 1 messages"]

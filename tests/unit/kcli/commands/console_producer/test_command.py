@@ -47,7 +47,7 @@ def test_a_key_and_headers_are_given_to_every_line(kcli: Kcli) -> None:
     ("options", "message"),
     [
         ("--header env", "--header env is not NAME=VALUE"),
-        ("--key k --input json", "--key gives all records one key, and --input json reads one from each line"),
+        ("--key k --input json", "--key sets the key of all records, but --input json reads a key from each line"),
     ],
 )
 def test_an_unclear_key_or_header_is_refused(kcli: Kcli, options: str, message: str) -> None:
@@ -92,9 +92,9 @@ def test_invalid_json_ends_the_run_or_is_left_out(kcli: Kcli) -> None:
     lines = b'{"value":"a"}\n{"vlaue":"b"}\n{"value":"c"}\n'
     problem = "Line 2 has the unknown field 'vlaue'"
     _, err, code = kcli.produce("--input json", lines)
-    assert (err.splitlines(), code) == ([problem, "--skip-message-on-error leaves such lines out."], 1)
+    assert (err.splitlines(), code) == ([problem, "--skip-message-on-error skips invalid lines."], 1)
     _, err, code = kcli.produce("--input json --skip-message-on-error", lines)
-    assert (err, code) == (f"{problem} (left out)\n", 0)
+    assert (err, code) == (f"{problem} (skipped)\n", 0)
     assert kcli.cluster.values() == [b"a", b"a", b"c"]
 
 
@@ -108,7 +108,7 @@ def test_a_partition_that_does_not_exist_is_refused(kcli: Kcli) -> None:
 def test_a_line_for_a_partition_that_does_not_exist_can_be_skipped(kcli: Kcli) -> None:
     lines = b'{"value":"a"}\n{"value":"b","partition":7}\n{"value":"c"}\n'
     _, err, code = kcli.produce("--input json --skip-message-on-error", lines)
-    assert (err, code) == ("Line 2 is for partition 7, and topic t has only 1 (left out)\n", 0)
+    assert (err, code) == ("Line 2 is for partition 7, and topic t has only 1 (skipped)\n", 0)
     assert kcli.cluster.values() == [b"a", b"c"]
 
 
@@ -187,7 +187,7 @@ def test_json_from_a_consumer_is_not_sent_as_values_by_accident(kcli: Kcli) -> N
     printed, _, _ = kcli.consume("--from-beginning --until latest --output json")
     out, err, code = kcli.produce("--output json", printed)
     assert (out, code) == (b"", 1)
-    assert "it reads no JSON. Nothing was sent." in err
+    assert "not of its input. Nothing was sent." in err
     assert len(kcli.cluster.logs["t", 0].values()) == 2
     _, err, code = kcli.produce("", printed)
     assert (err.count("each becomes the value of a new record"), code) == (1, 0)
@@ -203,7 +203,7 @@ def test_reader_property_options_take_precedence_over_the_file(kcli: Kcli, tmp_p
 
 def test_a_mistyped_reader_property_is_reported(kcli: Kcli) -> None:
     _, err, code = kcli.produce("--reader-property parse.keys=true", b"v\n")
-    assert (err, code) == ("The reader does not know the property 'parse.keys'. Did you mean parse.key?\n", 0)
+    assert (err, code) == ("The reader does not recognize the property 'parse.keys'. Did you mean parse.key?\n", 0)
     _, err, code = kcli.produce("--reader-property parse.key=yes", b"v\n")
     assert (err, code) == ("parse.key=yes means false: only 'true' turns it on\n", 0)
 
@@ -244,11 +244,11 @@ def test_unsent_records_are_counted_at_the_end(kcli: Kcli, number: int) -> None:
         until(lambda: kcli.cluster.produce_requests > 0, SECONDS, "the lines to be read")
         process.send_signal(number)
         errors = b""
-        while b"2 records are still to be sent: " not in errors:
+        while b"2 records are still pending: " not in errors:
             errors += process.stderr.readline()
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 1
-        assert process.stderr.read().endswith(b"2 records were not sent, as far as any broker has confirmed.\n")
+        assert process.stderr.read().endswith(b"2 records were not acknowledged by a broker.\n")
 
 
 def test_a_terminal_gets_a_prompt_for_each_line(kcli: Kcli, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -282,7 +282,7 @@ def test_an_invalid_line_on_a_terminal_does_not_end_the_input(kcli: Kcli, monkey
             assert process.stderr
             assert process.stderr.read().decode().splitlines() == [
                 "No key separator found on line number 1: 'nokey' (not sent)",
-                "Expected ':' between key and value; --reader-property key.separator=... chooses another one.",
+                "Expected ':' between key and value; change it with --reader-property key.separator=...",
             ]
         assert kcli.cluster.values() == [b"v"]
     finally:
@@ -332,7 +332,7 @@ def test_one_record_can_come_from_an_option_or_a_whole_file(kcli: Kcli, tmp_path
 def test_records_go_to_the_partition_of_the_option(kcli: Kcli) -> None:
     assert kcli("produce two -k a -H env:prod -p 1", b"one\ntwo\n") == (b"", "", 0)
     assert kcli("consume two --last 9 -f %p,%k,%h,%s;")[0] == b"1,a,env=prod,one;1,a,env=prod,two;"
-    assert kcli("produce two -p 2", b"one\n") == (b"", "Topic two has no partition 2: its last is 1\n", 1)
+    assert kcli("produce two -p 2", b"one\n") == (b"", "Topic two has no partition 2: its last partition is 1\n", 1)
 
 
 @pytest.mark.parametrize(
@@ -341,7 +341,7 @@ def test_records_go_to_the_partition_of_the_option(kcli: Kcli) -> None:
         ("--null", "--null needs the key that the tombstone deletes"),
         ("--file missing.jpg", "Cannot read missing.jpg: No such file or directory"),
         ("--file /dev/zero", "/dev/zero is larger than max.request.size, 1048576 bytes"),
-        ("--value a:b -K:", "--value, --file and --null give the value of one record, which is not parsed"),
+        ("--value a:b -K:", "--value, --file and --null specify a single value, which is not parsed"),
     ],
 )
 def test_a_single_record_that_cannot_be_meant_is_rejected(kcli: Kcli, options: str, message: str) -> None:

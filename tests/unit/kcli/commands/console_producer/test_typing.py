@@ -81,11 +81,11 @@ def test_the_terminal_is_restored_while_the_last_lines_are_sent(
             terminal.type(stop)
         else:
             process.send_signal(stop)
-        terminal.shows(b"1 record is still to be sent: ")
+        terminal.shows(b"1 record is still pending: ")
         assert termios.tcgetattr(terminal.theirs) == attributes
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 1
-        terminal.shows(b"1 record was not sent, as far as any broker has confirmed.")
+        terminal.shows(b"1 record was not acknowledged by a broker.")
 
 
 def test_a_line_that_the_terminal_has_cut_is_reported(
@@ -97,7 +97,7 @@ def test_a_line_that_the_terminal_has_cut_is_reported(
     with kcli.running("console-producer --topic t --timeout 0", **ends):
         terminal.shows(b">")
         terminal.type(b"x" * 5000 + b"\r")
-        terminal.shows(b"A line has 4095 bytes: the terminal cuts longer ones.")
+        terminal.shows(b"A line has 4095 bytes: the terminal truncates longer lines.")
 
 
 def test_a_closed_terminal_ends_the_input(kcli: Kcli, terminal: Terminal) -> None:

@@ -151,7 +151,7 @@ def test_the_journal_of_another_cluster_is_not_used(world: World, tmp_path: Path
     run_command(f"{RESET} --execute", world, tmp_path)
     (path,) = (tmp_path / "kcli-kafka/journal/consumer-groups").iterdir()
     path.write_text(path.read_text().replace('"world"', '"other"'))
-    assert "has no change of offsets of the cluster world" in run_command("undo", world, tmp_path)[1]
+    assert "has no offset change of the cluster world" in run_command("undo", world, tmp_path)[1]
     assert f"The change {path.stem} is of the cluster other" in run_command(f"undo {path.stem}", world, tmp_path)[1]
 
 
@@ -203,7 +203,7 @@ def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_
     assert err == (
         "busy  t-0: 5 -> 6, skips 1 record(s)\n"
         "1 partition(s): 1 record(s) would be skipped, 0 read again.\n"
-        "Group 'busy' has members. They have to be stopped before --execute.\n"
+        "Group 'busy' has active members. Stop them before --execute.\n"
     )
     assert (code, out.split()[-4:]) == (0, ["busy", "t", "0", "6"])
     out, err, code = run_command(f"{line} --execute", world, tmp_path)

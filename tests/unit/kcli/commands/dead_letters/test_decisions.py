@@ -142,7 +142,7 @@ def test_an_offset_set_behaves_like_a_set(seed: int) -> None:
 
 def test_a_letter_is_named_by_its_partition_and_offset() -> None:
     assert plan.parse_positions(["0/96", " 2:7 "]) == {(0, 96), (2, 7)}
-    with pytest.raises(Usage, match="--letter 96 is not the place of a letter"):
+    with pytest.raises(Usage, match="--letter 96 is not a partition and offset"):
         plan.parse_positions(["96"])
 
 

@@ -70,7 +70,7 @@ def test_the_default_directory_is_the_local_clusters(log: Path, tmp_path: Path) 
     whose = f"This is the metadata log of the local cluster, in {tmp_path}/data/__cluster_metadata-0.\n"
     assert shell("cat /image/provenance", tmp_path) == (LAST, whose, 0)
     run(["context", "set", "prod", "--bootstrap-server", "prod:1"], None, tmp_path)
-    elsewhere = f"{whose}Other commands use the cluster at prod:1 now.\n"
+    elsewhere = f"{whose}Other commands currently use the cluster at prod:1.\n"
     assert shell("cat /image/provenance", tmp_path) == (LAST, elsewhere, 0)
 
 

@@ -70,7 +70,7 @@ def test_register_show_and_list(schemas):
     assert table == [[*render.HEADINGS], ["orders-value", "AVRO", "2", str(row["id"]), "BACKWARD"]]
     assert schemas("list orders --names") == ("orders-value\n", "", 0)
     assert schemas("show orders") == ("", "There is no subject orders at URL\nDid you mean orders-value?\n", 1)
-    missing = "orders-value: Version 5 not found.\nWith the deleted ones, it has versions 1-2.\n"
+    missing = "orders-value: Version 5 not found.\nIncluding deleted versions, it has versions 1-2.\n"
     assert schemas("show orders-value --version 5") == ("", missing, 1)
 
 
@@ -135,7 +135,7 @@ def test_references_pass_on_and_prevent_a_deletion(schemas):
     assert schemas("register cart cart.avsc --reference shop.Order=part")[2] == 0
     assert schemas("register cart cart2.avsc")[2] == 0
     assert schemas("show cart")[1].endswith("\nreference shop.Order=part@1\n")
-    refusal = "Version 1 of part is a reference of cart version 1, cart version 2\nDelete those first.\n"
+    refusal = "Version 1 of part is referenced by cart version 1, cart version 2\nDelete those first.\n"
     assert schemas("delete part --yes") == ("", refusal, 1)
 
 
@@ -148,7 +148,7 @@ def test_delete(schemas):
         1,
     )
     assert schemas("delete old --version latest --yes") == ("Deleted version 2 of old.\n", "", 0)
-    assert schemas("delete old --version 2 --yes")[1].startswith("Version 2 of old is deleted already\n")
+    assert schemas("delete old --version 2 --yes")[1].startswith("Version 2 of old is already deleted\n")
     assert schemas("show old --version 2 --output json")[0]["deleted"]
     data = schemas("delete old --permanent --yes --output json")[0]
     assert data == {"subject": "old", "versions": [1, 2], "permanent": True}
@@ -165,12 +165,12 @@ def test_a_file_from_windows_is_the_same_schema(schemas, encoding):
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("show", "Name either a SUBJECT"),
-        ("show a --version 0", "--version 0: a version is a number from 1 on, or latest"),
-        ("delete '' --yes", "'' is not the name of a subject"),
+        ("show", "Specify either a SUBJECT"),
+        ("show a --version 0", "--version 0: a version must be a positive number or latest"),
+        ("delete '' --yes", "'' is not a valid subject name"),
         ("register a missing.avsc", "missing.avsc: it cannot be read: No such file"),
         ("register a v1.avsc --reference b", "--reference b: not a reference"),
-        ("list --schema-registry ''", "--schema-registry names no registry"),
+        ("list --schema-registry ''", "--schema-registry is empty"),
     ],
 )
 def test_mistakes(schemas, line, message):

@@ -214,7 +214,7 @@ def test_times_also_work_as_texts_and_maps_as_objects(topic, expression, expecte
 def test_values_that_do_not_fit_their_type_are_counted(topic):
     topic.write(record(end=MILLIS), {"end": 0}, {"end": 2**63 - 1})
     assert topic.query("SELECT epoch_ms(value.end) FROM t") == [(0,), (None,)]
-    assert topic.warnings == ["value.end of t is NULL for 1 value that is no time."]
+    assert topic.warnings == ["value.end of t is NULL for 1 value that is not a valid time."]
     assert topic.query("SELECT value.end::VARCHAR FROM t")[1] == (str(2**63 - 1),)
 
 
@@ -238,7 +238,7 @@ def test_a_value_without_fields_has_the_type_of_its_schema(topic):
 def test_without_the_registry_the_records_give_the_types(topic):
     topic.write_json({"id": 1}).schemas.failure = RegistryUnreachable("It is down")
     assert topic.query("SELECT value.id FROM t") == [(1,)]
-    assert topic.warnings == ["A schema of t-value cannot give the types of columns: It is down."]
+    assert topic.warnings == ["Cannot derive column types from a schema of t-value: It is down."]
 
 
 @pytest.mark.parametrize(
@@ -256,7 +256,7 @@ def test_without_the_registry_the_records_give_the_types(topic):
 def test_numbers_among_other_values_are_compared_as_numbers(topic, statement):
     topic.write_json(*({"amount": amount} for amount in (9.5, "100.25", "n/a", None, 20)))
     assert topic.query(statement) == [(100.25,)]
-    assert topic.warnings == ["value.amount of t is NULL for 1 value that is no number."]
+    assert topic.warnings == ["value.amount of t is NULL for 1 value that is not a valid number."]
 
 
 def test_values_that_are_numbers_are_compared_as_numbers(topic):
@@ -266,7 +266,7 @@ def test_values_that_are_numbers_are_compared_as_numbers(topic):
 
 def test_numbers_inside_json_are_not_compared_as_texts(topic):
     topic.write_json({"extra": {"n": 9}}, {"extra": {"n": 10}}, {"extra": "none"})
-    with pytest.raises(Failure, match=r"value\.extra of t has no single type"):
+    with pytest.raises(Failure, match=r"value\.extra of t has mixed types"):
         topic.query("SELECT max(value.extra.n) FROM t")
     assert topic.query("SELECT max(value.extra.n::DOUBLE) FROM t") == [(10,)]
 
@@ -274,7 +274,7 @@ def test_numbers_inside_json_are_not_compared_as_texts(topic):
 def test_a_few_numbers_among_texts_are_not_compared_as_texts(topic):
     topic.write_json(*({"code": code} for code in ("a", "b", "c", 9)))
     assert len(topic.query("SELECT DISTINCT value.code FROM t ORDER BY 1")) == 4
-    with pytest.raises(Failure, match=r"value\.code of t has no single type"):
+    with pytest.raises(Failure, match=r"value\.code of t has mixed types"):
         topic.write_json({"code": 10}).query("SELECT max(value.code) FROM t")
 
 

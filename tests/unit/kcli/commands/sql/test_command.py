@@ -150,7 +150,7 @@ def test_only_a_time_range_is_read(sql):
     )
     out, err, _ = sql(query, "--output", "json")
     assert out == '{"n":60}\n'
-    assert "Reading ends a minute after the time range" in err
+    assert "Reading stops one minute after the time range" in err
     assert "Reading 61 records" in err
     assert "Reading 2400 records" in sql(query, "--read-to-end")[1]
 
@@ -158,7 +158,7 @@ def test_only_a_time_range_is_read(sql):
 def test_old_records_after_a_time_range_are_noticed(sql):
     out, err, _ = sql("SELECT count(*) n FROM replayed WHERE timestamp < '2026-01-01 01:00'", "--output", "json")
     assert out == '{"n":120}\n'
-    assert "Reading ends" not in err
+    assert "Reading stops" not in err
 
 
 def test_a_limit_ends_the_reading_unless_the_query_aggregates(sql):
@@ -225,7 +225,7 @@ def test_mistakes_are_reported_before_anything_is_read(sql, args, message):
 def test_a_statement_that_needs_too_much_is_refused(sql):
     out, err, code = sql("SELECT count(*) FROM orders.created", "--max-size", "1kB")
     assert (out, code) == ("", 1)
-    assert err.endswith("and the limit is 1.0 kB.\nAdd a condition on timestamp, partition or offset.\n")
+    assert err.endswith("but the limit is 1.0 kB.\nAdd a condition on timestamp, partition or offset.\n")
 
 
 def test_without_its_libraries_it_says_how_to_install_them(sql, monkeypatch):
@@ -279,7 +279,7 @@ KEPT = "CREATE TABLE z AS SELECT value.a AS a, value.d AS d, value AS v FROM amo
 )
 def test_json_numbers_are_never_sorted_as_texts(sql, statements):
     _, err, code = sql(statements)
-    assert (code, "comes from JSON, so SQL would compare its numbers as texts." in err) == (1, True)
+    assert (code, "comes from JSON, so SQL would compare its numbers as strings." in err) == (1, True)
 
 
 @pytest.mark.usefixtures("amounts")

@@ -143,7 +143,7 @@ def test_reading_may_stop_early_only_where_any_records_will_do(needs, statement,
         ("INSERT INTO orders (key) VALUES ('a')", "kcli sql only reads topics: it cannot change orders."),
         ("COPY orders FROM 'x.csv'", "kcli sql only reads topics: it cannot change orders."),
         ("CREATE VIEW v AS FROM orders", "A view or macro cannot use the topic orders"),
-        ("FROM Mixed a, mixed b", "SQL cannot tell apart topics whose names differ only in case."),
+        ("FROM Mixed a, mixed b", "SQL cannot distinguish topics whose names differ only in case."),
     ],
 )
 def test_an_invalid_statement_is_rejected_before_anything_is_consumed(needs, statement, message):

@@ -41,8 +41,8 @@ def test_a_plan_that_was_exported_can_be_imported(plans: dict[str, offset_files.
         ("t,2147483648,1", r"column 2 \(partition\)"),
         ("t,0,9223372036854775808", r"column 3 \(offset\)"),
         ("t,0," + 5_000 * "9", r"column 3 \(offset\): '9{100}\.\.\.' is not a number"),
-        (",0,1", r"f, line 1, column 1 \(topic\): '' is not the name of a topic"),
-        ("t,0,1\nt,0,2", "f, line 2: t-0 is in the file twice"),
+        (",0,1", r"f, line 1, column 1 \(topic\): '' is not a valid topic name"),
+        ("t,0,1\nt,0,2", "f, line 2: t-0 appears twice in the file"),
         ('"t,0,1', "f, line 1: "),
     ],
 )
@@ -104,9 +104,9 @@ def test_a_whole_number_from_a_spreadsheet_is_accepted(text: str, offset: int) -
     [
         ("t;0;1.23457E+11", "A spreadsheet has rounded it."),
         ("t;0;1E+03", "A spreadsheet has rounded it."),
-        ("t;0;1.000", "It has separators of thousands."),
-        ('t,0,"1,200"', "It has separators of thousands."),
-        ("Offsets of billing,,\nt,0,1", "If this line is a title, delete it."),
+        ("t;0;1.000", "It has thousands separators."),
+        ('t,0,"1,200"', "It has thousands separators."),
+        ("Offsets of billing,,\nt,0,1", "If this line is a header row, delete it."),
     ],
 )
 def test_a_value_altered_by_a_spreadsheet_is_rejected_with_the_cause(text: str, advice: str) -> None:

@@ -80,7 +80,7 @@ def test_a_changed_line_stays_its_message_also_in_another_package():
 
 @pytest.mark.parametrize(
     ("subject", "message_type", "problem"),
-    [("opened", None, "the schema has Opened"), ("events", "Opened", "the options name the message Opened")],
+    [("opened", None, "the schema has Opened"), ("events", "Opened", "the options specify the message type Opened")],
 )
 def test_a_line_does_not_become_another_message(subject, message_type, problem):
     with pytest.raises(Failure, match=rf"Line 1: value: it is a shop\.Closed, but {problem}"):
@@ -96,13 +96,13 @@ def test_a_message_that_the_schema_lacks_can_be_given_a_type():
 
 def test_fields_that_the_schema_lacks_are_left_out_with_a_warning():
     record = parser_for("events").parse(printed(CLOSED + b"\x10\x01"), 1)
-    warning = "Warning: in line 1, the value has fields that the schema lacks; they are left out."
+    warning = "Warning: in line 1, the value has fields that are not in the schema; they are omitted."
     assert (record.value, record.warnings) == (CLOSED, (warning,))
 
 
 def test_a_changed_line_is_refused_until_its_invalid_text_is_corrected():
     line = printed(LATIN_NOTE).replace(b'"id":7', b'"id":8')
-    with pytest.raises(Failure, match="one of its texts was not UTF-8"):
+    with pytest.raises(Failure, match="one of its strings was not valid UTF-8"):
         parser_for("note").parse(line, 1)
     assert parser_for("note").parse(line.replace("\ufffd".encode(), b"e"), 1).value.endswith(b"\x10\x08cafe")
 
@@ -132,4 +132,6 @@ def test_values_without_a_schema_are_named_if_their_topic_has_others():
 def test_the_frame_of_another_registry_is_named():
     formatter = new_formatter()
     formatter.decoded(records_of(b"\3\0" + b"u" * 16 + b"\x06ann"))
-    assert formatter.problems() == ["The values begin like those of AWS Glue. To decode them: --value-schema FILE"]
+    assert formatter.problems() == [
+        "The values appear to use the format of AWS Glue. To decode them: --value-schema FILE"
+    ]

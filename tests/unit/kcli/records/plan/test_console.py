@@ -136,7 +136,7 @@ def test_a_value_without_a_key_may_be_null() -> None:
         ({"null.marker": "|", "headers.delimiter": "|"}, "null.marker and headers.delimiter may not be equal"),
         ({"null.marker": ":"}, "null.marker and headers.key.separator may not be equal"),
         ({"key.separator": ""}, "key.separator may not be empty"),
-        ({"line.ending": "cr"}, "Invalid value cr for line.ending: it is lf or crlf"),
+        ({"line.ending": "cr"}, "Invalid value cr for line.ending: expected lf or crlf"),
     ],
 )
 def test_contradictory_properties_are_refused(properties: dict[str, str], words: str) -> None:
@@ -160,7 +160,7 @@ def test_lines_that_contain_only_values_are_read_fast(properties: dict[str, str]
 
 def test_mistyped_properties_are_found() -> None:
     warnings = property_warnings("reader", {"parse.keys": "true", "parse.key": "true", "topic": "t"}, PROPERTIES)
-    assert warnings == ["The reader does not know the property 'parse.keys'. Did you mean parse.key?"]
+    assert warnings == ["The reader does not recognize the property 'parse.keys'. Did you mean parse.key?"]
 
 
 @pytest.mark.parametrize(

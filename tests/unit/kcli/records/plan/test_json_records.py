@@ -75,9 +75,9 @@ def test_the_partition_can_be_chosen_anew() -> None:
     [
         ("x", "is not JSON: unexpected character"),
         ("1", "is not a JSON object"),
-        ("[", "is not a JSON object, but begins an array"),
+        ("[", "starts a JSON array, not an object"),
         ('{"value":"a","partition":0.5}', "has a partition that is not a number from 0 to 2147483647"),
-        ("{}", 'has no value: write "value": null for a record without one'),
+        ("{}", 'has no value: write "value": null for a tombstone'),
         ('{"value":"a","vlaue":1}', "has the unknown field 'vlaue'"),
         ('{"value":"a","value_base64":"AA=="}', "has both value and value_base64"),
         ('{"value_base64":"A"}', "has a value_base64 that is not base64"),

@@ -61,7 +61,7 @@ def test_a_batch_is_searched_before_its_records_are_decoded() -> None:
 def test_wrong_expressions_and_headers_are_refused() -> None:
     with pytest.raises(Setup, match=re.escape("--key-regex: '[' is not a regular expression")):
         record_filter(None, "[")
-    with pytest.raises(Setup, match="--header web: no name and value"):
+    with pytest.raises(Setup, match="--header web: expected a name and a value"):
         record_filter(headers=["web"])
 
 

@@ -78,7 +78,10 @@ def test_the_login_is_that_of_confluents_settings(settings, authorization):
     [
         ({URL: "registry:8081"}, "Invalid url in schema.registry.url: registry:8081"),
         ({URL: "ftp://ann:secret@registry"}, "Invalid url in schema.registry.url: ftp://registry"),
-        ({"basic.auth.credentials.source": "USER_INFO"}, "The login at the schema registry needs basic.auth.user.info"),
+        (
+            {"basic.auth.credentials.source": "USER_INFO"},
+            "Schema registry authentication requires basic.auth.user.info",
+        ),
         ({"bearer.auth.credentials.source": "CUSTOM"}, "bearer.auth.credentials.source=CUSTOM is not supported"),
         ({"schema.registry.proxy.host": "proxy"}, "schema.registry.proxy.host needs a port"),
     ],
@@ -140,7 +143,10 @@ def test_a_schema_keeps_its_data_contract():
 
 @pytest.mark.parametrize("response", [(200, b"<html>"), (200, {"other": 1}), (404, b"Not found")])
 def test_another_server_is_recognised(response):
-    with answering(response) as (url, _), pytest.raises(RegistryUnreachable, match="not answer like a schema registry"):
+    with (
+        answering(response) as (url, _),
+        pytest.raises(RegistryUnreachable, match="not respond like a schema registry"),
+    ):
         RegistryClient({URL: url}).schema_by_id(1)
 
 

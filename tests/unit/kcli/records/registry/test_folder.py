@@ -47,7 +47,7 @@ def test_the_subject_decides_in_which_context_an_id_counts(tmp_path: Path) -> No
 
 
 def test_a_folder_without_schemas_is_refused_and_none_can_be_changed(tmp_path: Path) -> None:
-    with pytest.raises(Setup, match=r"is no folder with a schemas\.json"):
+    with pytest.raises(Setup, match=r"is not a directory that contains schemas\.json"):
         discovery.schema_source(connection(tmp_path.as_uri()))
-    with pytest.raises(Setup, match="is a folder: it only serves to decode and encode records"):
+    with pytest.raises(Setup, match="is a directory, which can only be used to decode and encode records"):
         discovery.require_registry(connection(tmp_path.as_uri()))

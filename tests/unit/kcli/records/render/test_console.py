@@ -109,7 +109,7 @@ def test_an_unknown_deserializer_is_reported_and_ignored() -> None:
     notices: list[str] = []
     text = Text({"value.deserializer": "no.such.Class"}, notices.append)
     assert text.records("t", 0, False, [PLAIN]) == b"value\n"
-    assert notices == ["Unable to instantiate a deserializer from no.such.Class; the bytes are printed as they are"]
+    assert notices == ["Unable to instantiate a deserializer from no.such.Class; printing raw bytes"]
 
 
 @pytest.mark.parametrize(

@@ -138,9 +138,9 @@ def test_an_invalid_value_is_named_by_its_path(changes, message):
 @pytest.mark.parametrize(
     ("schema", "data", "reason"),
     [
-        (ORDER, b"\x02", "ends too early"),
+        (ORDER, b"\x02", "is too short"),
         ("long", b"\x02\x02", "longer than its schema"),
-        (["null", "long"], b"\x08", "does not fit"),
+        (["null", "long"], b"\x08", "does not match"),
         (CHAIN, b"\x00\x02" * 200_000, "nested too deeply"),
     ],
     ids=["short", "long", "branch", "deep"],
@@ -184,7 +184,7 @@ def test_a_branch_is_named_only_if_its_value_alone_means_something_else(schema, 
 def test_a_value_that_fits_several_records_is_refused():
     with pytest.raises(InvalidValue) as error:
         codec_of(record("Event", what=EVENTS)).encode({"what": {"account": "a"}})
-    message = 'value.what: it fits shop.Opened and shop.Closed. Name one of them: {"shop.Opened": ...}'
+    message = 'value.what: it matches shop.Opened and shop.Closed. Specify the branch: {"shop.Opened": ...}'
     assert error.value.describe("value") == message
 
 

@@ -106,7 +106,7 @@ def test_failures_are_counted_and_each_schema_is_requested_once(schemas):
     assert schemas.requests == 2
     assert decoder.problems() == [
         "3 values were not decoded: the schema registry has no schema 99.",
-        "1 value was not decoded: it ends too early for its schema.",
+        "1 value was not decoded: it is too short for its schema.",
     ]
 
 
@@ -183,7 +183,7 @@ def test_with_a_proto_file_the_indexes_of_a_record_choose_its_message(tmp_path):
     assert decoder.value(b"\0\0\0\0\x63\4\2\0\x08\7") == Decoded({"n": 7}, b'{"n":7}', schema)
     assert decoder.value(b"\x08\7", [("__value_schema_id", b"\0\0\0\0\x63\4\2\0")]).schema == schema
     assert decoder.value(b"\x08\7").value == {}
-    assert decoder.problems() == ["1 value has fields that the schema lacks; they are left out."]
+    assert decoder.problems() == ["1 value has fields that are not in the schema; they are omitted."]
 
 
 @pytest.mark.parametrize(
@@ -206,7 +206,9 @@ def test_odd_fields_are_counted_for_the_values_that_are_shown(schemas):
     assert decoder.value(b"\0\0\0\0\1\x02\xe9", is_shown=False).value == {"name": "\ufffd"}
     assert decoder.value(b"\0\0\0\0\1\x02\xe9").value == {"name": "\ufffd"}
     assert decoder.value(b'\0\0\0\0\5{"a":"\xe9"}').value == {"a": "\ufffd"}
-    assert decoder.problems() == ["2 values have a text that is not UTF-8; its invalid bytes are shown as U+FFFD."]
+    assert decoder.problems() == [
+        "2 values have a string that is not valid UTF-8; its invalid bytes are shown as U+FFFD."
+    ]
 
 
 def test_a_proto_file_needs_no_import_that_defines_only_options(tmp_path):
@@ -232,5 +234,5 @@ def test_a_descriptor_set_has_the_messages_of_several_files(tmp_path):
     assert RecordDecoder(lambda: None, value_format=Format("protobuf", str(path), "C")).value(b"\x08\7").value == {
         "n": 7
     }
-    with pytest.raises(Setup, match="it has several files, so name a message with --value-type"):
+    with pytest.raises(Setup, match="it has several files, so specify a message type with --value-type"):
         format_encoder(Format("protobuf", str(path)))

@@ -118,7 +118,7 @@ def test_indexes_count_the_messages_of_the_text_and_else_those_of_the_descriptor
     assert [schema.codec_at(indexes).name for indexes in ((0, 0), (0, 1))] == ["shop.Order.Item"] * 2
     with pytest.raises(Undecodable, match=r"no message at the indexes \[3\]"):
         schema.codec_at((3,))
-    with pytest.raises(InvalidSchema, match=r"no message of the name Ordre\. Choose from shop\.Order, "):
+    with pytest.raises(InvalidSchema, match=r"no message named Ordre\. Choose from shop\.Order, "):
         schema.indexes_of("Ordre")
 
 
