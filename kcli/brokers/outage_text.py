@@ -52,7 +52,7 @@ def text(outage: Outage, subject: str, silent: Collection[int]) -> str:
         lines += ["", *_table(outage.partitions), ""]
     lines += [*_coordinator_lines(outage), *_quorum_lines(outage)]
     if silent:
-        lines.append(f"Counted as down, because there is no answer from here: {node_names(silent, 'broker')}.")
+        lines.append(f"Counted as down because unreachable from this machine: {node_names(silent, 'broker')}.")
     return "\n".join(lines).rstrip("\n") + "\n"
 
 

@@ -208,4 +208,4 @@ def explain_undone(
     print_message(f"To restore it: {suggestions.suggest_command(*command, undo.id)}")
     if earlier is not None:
         print_message(f"The change before it:\n  {line_of(earlier)}")
-        print_message(f"To undo that, too: {suggestions.suggest_command(*command, earlier.id)}")
+        print_message(f"To undo that as well: {suggestions.suggest_command(*command, earlier.id)}")

@@ -23,7 +23,7 @@ SETTLE_S = 2.0
 READ_BACK_TIMEOUT_MS = 5000
 FIRST_PAUSE_S = 0.005
 MAX_PAUSE_S = 1.0
-UNKNOWN_NOTE = "It is unknown whether the cluster has made this change. Check it, or run the command again."
+UNKNOWN_NOTE = "The change may or may not have been applied. Check the cluster, or run the command again."
 
 
 class Change(NamedTuple, Generic[Key, Value]):
@@ -75,9 +75,9 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Error
         resources.entry = recorder.entry
     if overwritten := [key for key in _changed_keys(change, current) if key in delivery.possibly_made]:
         names = _names(resources, overwritten)
-        print_message(f"Somebody else had changed {names} a moment ago. This command has replaced that.")
+        print_message(f"Somebody else had just changed {names}. This command overwrote that change.")
     if resources.journal and change.action and not recorder.entry and delivery.possibly_made - former.keys():
-        print_message("The former values could not be read, so this change cannot be undone.")
+        print_message("The previous values could not be read, so this change cannot be undone.")
     return {**skipped, **delivery.results()}
 
 
@@ -202,8 +202,8 @@ class Delivery(Generic[Key, Value]):
         if self._not_shown:
             names = _names(self._resources, self._not_shown)
             raise Failure(
-                f"The cluster has accepted the change, but does not show it for {names}",
-                "Somebody else may have changed that again, or the broker lags behind. Check it.",
+                f"The cluster accepted the change, but does not report it for {names}",
+                "Somebody else may have changed it again, or the broker is lagging. Check the current value.",
             )
         return self._errors
 

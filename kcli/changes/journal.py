@@ -141,7 +141,7 @@ class Journal(Generic[EntryType]):
             print_message(f"The journal cannot be written. {no_folder.message}.")
         else:
             return entry
-        print_message("So this change cannot be undone by kcli.")
+        print_message("kcli will not be able to undo this change.")
         return None
 
     def complete(self, entry: str, **rest: object) -> None:
@@ -221,13 +221,15 @@ class Journal(Generic[EntryType]):
             result = self.newest(cluster_id) if entry is None else self.get(entry)
         except Failure as failure:
             if entry is None and (older := self.newest_readable(cluster_id)):
-                failure.advice = f"It may be the last change. To go back to before an earlier one, name it: {older.id}"
+                failure.advice = (
+                    f"It may be the most recent change. To revert an earlier one, specify its id: {older.id}"
+                )
             raise
         if result is None:
-            description = f"of the cluster {cluster_id}" if entry is None else entry
+            description = f"for cluster {cluster_id}" if entry is None else entry
             raise Failure(f"{self._missing} {description}", self._advice)
         if result.cluster_id != cluster_id:
-            message = f"The {self._noun} {entry} is of the cluster {result.cluster_id}, not of {cluster_id}"
+            message = f"The {self._noun} {entry} belongs to cluster {result.cluster_id}, not {cluster_id}"
             raise Failure(message, self._elsewhere)
         return result
 
@@ -248,7 +250,7 @@ class Journal(Generic[EntryType]):
         with open(self._path(entry), "rb") as file:
             document = json.load(file)
         if not isinstance(document, dict):
-            raise ValueError("an entry is a JSON object")
+            raise ValueError("an entry must be a JSON object")
         return document
 
     def _path(self, entry: str) -> str:
@@ -266,7 +268,7 @@ class Journal(Generic[EntryType]):
                 if not any(os.path.lexists(entry_path(tool, entry)) for tool in tools):
                     atomic_writes.replace_file(self._path(entry), text, secret=True)
                     return entry
-        raise OSError(0, "there are too many entries of this second")
+        raise OSError(0, "too many entries were created in the same second")
 
     def _warn(self, error: OSError) -> None:
         print_message(f"The journal in {self.folder} cannot be written: {error.strerror}.")

@@ -157,6 +157,6 @@ def replaced_topics(former: TopicIds, current: TopicIds | None) -> dict[str, Ref
         if name not in current:
             errors[name] = Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         elif former_id not in (current[name], ZERO_ID):
-            message = f"Topic '{name}' was deleted and created again meanwhile. The new topic is left as it is."
+            message = f"Topic '{name}' was deleted and recreated in the meantime. The new topic was not changed."
             errors[name] = Refused(ErrorCode.UNKNOWN_TOPIC_ID, message)
     return errors

@@ -58,4 +58,4 @@ def warn_of_unchecked_topics(names: list[str], entry: str) -> None:
 
 def _later_change(names: list[str], entry: str) -> str:
     text = f"{few_of(names)} {'was' if len(names) == 1 else 'were'} changed again after {entry}."
-    return f"{text} The undo replaces {'that later value' if len(names) == 1 else 'those later values'}."
+    return f"{text} The undo overwrites {('that later value' if len(names) == 1 else 'those later values')}."

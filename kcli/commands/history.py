@@ -28,15 +28,15 @@ ALL_CLUSTERS = object()
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
-@click.option("--last", type=click.IntRange(0), metavar="N", help="Only the last N changes.")
-@click.option("--all", "show_all", is_flag=True, help="On a terminal, too: all changes of all clusters.")
+@click.option("--last", type=click.IntRange(0), metavar="N", help="Show only the last N changes.")
+@click.option("--all", "show_all", is_flag=True, help="Show all changes on all clusters, even on a terminal.")
 @options.connection(opened=False)
 @options.output
 def command(connection: Connection, last: int | None, show_all: bool) -> Report:
-    """List the changes that were made from this machine, the newest first; kcli undo reverts them.
+    """List the changes made from this machine, newest first. kcli undo reverts them.
 
-    A terminal gets the last ten of the current cluster. Otherwise it lists those of all clusters and needs no broker,
-    unless the command line names a cluster. An id is the time of its change in UTC.
+    On a terminal, shows the last ten changes on the current cluster. Otherwise, shows the changes on all clusters
+    without connecting, unless you specify a cluster. Each id is the time of the change in UTC.
     """
     damaged: list[Failure] = []
     changes = all_changes.readable_changes(damaged)

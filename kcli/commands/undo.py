@@ -26,9 +26,9 @@ SEE_HISTORY = "See 'kcli history'."
 @options.connection(opened=False)
 @options.output
 def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool) -> Report:
-    """Take back the last change on this cluster, whichever tool has made it; or the change with this id.
+    """Undo the most recent change on this cluster, or the change with the given id.
 
-    Only what kcli history lists can be taken back: not records that were written or deleted, nor schemas.
+    Only the changes in kcli history can be undone. Produced or deleted records and schema changes cannot.
     """
     with options.open_admin(connection) as admin:
         cluster_id = admin.cluster_id()
@@ -49,11 +49,11 @@ def _last_change(cluster_id: str | None) -> ToolChange:
         try:
             change = all_changes.read_change(tool, entry_id)
         except Failure as failure:
-            failure.advice = f"It may be the last change. To undo an earlier one, name it. {SEE_HISTORY}"
+            failure.advice = f"It may be the most recent change. To undo an earlier one, specify its id. {SEE_HISTORY}"
             raise
         if change.entry.cluster_id == cluster_id and not change.is_step:
             return change
-    raise Failure(f"The journal has no change of the cluster {cluster_id}", SEE_HISTORY)
+    raise Failure(f"The journal has no change for cluster {cluster_id}", SEE_HISTORY)
 
 
 def _named_change(entry_id: str, cluster_id: str | None) -> ToolChange:
@@ -65,7 +65,7 @@ def _named_change(entry_id: str, cluster_id: str | None) -> ToolChange:
     # Earlier releases numbered the changes of one second for each tool separately.
     if changes[1:]:
         lines = [f"  {suggestions.suggest_command(change.tool, UNDO, entry_id)}" for change in changes]
-        raise Failure(f"Several tools have a change {entry_id}", "\n".join(["Choose one:", *lines]))
+        raise Failure(f"Several commands have a change with id {entry_id}", "\n".join(["Choose one:", *lines]))
     return changes[0]
 
 

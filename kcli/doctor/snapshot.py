@@ -144,7 +144,7 @@ def _run_query(
     connection: Connection,
 ) -> _Answer:
     if part in BROKER_PARTS and not snapshot.reachable:
-        return _Answer(queries.no_update, ("No broker can be reached at the address that it advertises",))
+        return _Answer(queries.no_update, ("No broker is reachable at its advertised address",))
     failed: queries.Failed = {}
     with (
         connect(connection) as admin,

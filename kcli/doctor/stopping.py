@@ -80,8 +80,8 @@ def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int
     effects = outage_text.summary(forecast.outage)
     if can_improve(forecast):
         raise Failure(
-            f"After {timeout_s} s, the cluster still cannot do without {names}: {effects}.",
-            "No other node is restarted. To see why: kcli brokers can-stop; --timeout S waits longer.",
+            f"After {timeout_s} s, it is still not safe to stop {names}: {effects}.",
+            "No further nodes will be restarted. Run kcli brokers can-stop for details, or raise --timeout.",
         )
     if effects:
         print_message(f"Warning: without {names}, {effects}.")
@@ -119,7 +119,7 @@ def _predict(snapshot: Snapshot, ids: Collection[int], racks: Sequence[str], dea
         problem = next(filter(None, snapshot.addresses.values()))
         raise Unreachable(problem.message, problem.advice)
     if not snapshot.reachable:
-        raise Unreachable("No broker answers at the address that it advertises.", "To see why:", command=("doctor",))
+        raise Unreachable("No broker responds at its advertised address.", "To see why:", command=("doctor",))
     # Without an active controller the answer is no, whatever else is missing.
     if snapshot.unknown and not snapshot.has_no_controller:
         part, reasons = next(iter(snapshot.unknown.items()))
@@ -138,7 +138,7 @@ def _named_nodes(snapshot: Snapshot, brokers: set[int], ids: Collection[int]) ->
     controllers = (*snapshot.quorum.voters, *snapshot.quorum.observers) if snapshot.quorum else ()
     nodes = brokers | {node.id for node in controllers}
     if (unknown := {*ids} - nodes) and not snapshot.has_no_controller:
-        raise Failure(f"The cluster has no node {min(unknown)}.", f"Its nodes: {few_of(sorted(nodes), most=20)}.")
+        raise Failure(f"The cluster has no node {min(unknown)}.", f"Nodes: {few_of(sorted(nodes), most=20)}.")
     return {*ids}
 
 
@@ -146,6 +146,6 @@ def _brokers_in_racks(snapshot: Snapshot, racks: Sequence[str]) -> set[int]:
     existing = sorted({broker.rack for broker in snapshot.brokers if broker.rack})
     for rack in racks:
         if rack not in existing:
-            listing = f"The racks: {few_of(existing, most=20)}." if existing else "No broker has a rack (broker.rack)."
-            raise Failure(f"No broker is in the rack '{rack}'.", spelling.did_you_mean(rack, existing) or listing)
+            listing = f"Racks: {few_of(existing, most=20)}." if existing else "No broker has a rack (broker.rack)."
+            raise Failure(f"No broker is in rack '{rack}'.", spelling.did_you_mean(rack, existing) or listing)
     return {broker.id for broker in snapshot.brokers if broker.rack in racks}

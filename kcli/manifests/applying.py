@@ -128,7 +128,7 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
     with journal.only_run(target.cluster_id):
         continued = journal.unfinished_run(target.cluster_id, job.task)
         if continued and plan.changes:
-            print_message(f"Continuing the run {continued.id}, which has not reached its end.")
+            print_message(f"Resuming the unfinished run {continued.id}.")
         recorder = Recorder(target.cluster_id, job.task, continued)
         result = Execution(target.admin, plan, recorder, mode.moves).run(job.credentials, job.expected)
     return _report(result, plan, text, data)
@@ -148,9 +148,9 @@ def _show(text: str, mode: Mode) -> None:
 
 def _confirm(plan: Plan, target: Target, mode: Mode) -> None:
     intention = f"This would make {render.count_changes(plan.changes)} on the cluster {target.description}."
-    confirmation.require_confirmation([intention], "Make them?", yes=mode.yes)
+    confirmation.require_confirmation([intention], "Apply these changes?", yes=mode.yes)
     if losses := render.losses(plan):
-        confirmation.require_confirmation(losses, "Records cannot be restored. Delete them?", yes=mode.yes)
+        confirmation.require_confirmation(losses, "Deleted records cannot be restored. Delete them?", yes=mode.yes)
 
 
 def _report(result: Result, plan: Plan, text: str, data: dict[str, object]) -> Report:

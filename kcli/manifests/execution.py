@@ -149,21 +149,21 @@ class Execution:
             self._recorder.confirm(_parts(batch.changes, delivery.possibly_made), values.state)
         errors = delivery.results()
         if refusals := [(part, error) for part, error in values.refusals if any(errors[key] for key in _keys(part))]:
-            raise _failure("The cluster has refused:", render.refusals(refusals))
+            raise _failure("The cluster rejected these changes:", render.refusals(refusals))
 
     def _no_longer_empty(self, changes: Sequence[Change]) -> list[str]:
         """The user has agreed to delete these topics because they had no records."""
         deletions = (change for change in changes if change.step == Step.DELETE_TOPICS)
         empty = [change.resource.name for change in deletions if self._plan.costs[change.key].records == 0]
         counts = count_records_before(self._admin, dict.fromkeys(empty, LATEST)) if empty else {}
-        return [f"topic {name} was empty, and may have records now" for name in empty if counts.get(name) != 0]
+        return [f"topic {name} was empty but may now contain records" for name in empty if counts.get(name) != 0]
 
     def _move(self, changes: Sequence[Change]) -> None:
         report = replicas.move(self._admin, changes, self._options)
         if report.exit_code > FAILED:
             raise Stopped(report.exit_code)
         if report.failed or report.failures:
-            raise _failure("The reassignment has not been completed.", report.failures)
+            raise _failure("The reassignment did not complete.", report.failures)
 
     def _wait_for(self, expected: Edits, timeout_s: float) -> State:
         """Read the cluster until it has these values. Raises Failure: it does not get them."""
@@ -172,7 +172,7 @@ class Execution:
             state = read_state(self._admin, expected)
             if not (differences := diff.differences(expected, state)):
                 return state
-        raise _failure("The cluster does not have what it should; somebody may have changed it:", differences)
+        raise _failure("The cluster does not match the plan; somebody else may have changed it:", differences)
 
 
 def fill_empty_cluster(admin: Admin, manifest: Manifest) -> None:
@@ -183,7 +183,7 @@ def fill_empty_cluster(admin: Admin, manifest: Manifest) -> None:
         raise _failure("The manifest cannot be applied:", problems)
     for batch in _batches(plan.changes):
         if refusals := KINDS[batch[0].resource.section].send(admin, Batch(batch, credentials)):
-            raise _failure("The cluster has refused a part of the manifest:", render.refusals(refusals))
+            raise _failure("The cluster rejected part of the manifest:", render.refusals(refusals))
 
 
 def _failure(heading: str, lines: Sequence[str]) -> Failure:

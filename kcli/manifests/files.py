@@ -25,7 +25,7 @@ def read(paths: Sequence[str]) -> Manifest:
             # Its last value may be cut, too: a retention of 604800000 would become a much shorter one.
             if documents and pruning.has_lost_its_end(text, documents) and not text.endswith(("\n", "\r")):
                 advice = "Export it again. If it is complete, remove its first line."
-                raise Setup(f"{file} is an export that ends in the middle of a line", advice)
+                raise Setup(f"{file} is an export that is truncated in the middle of a line", advice)
             sources[-1] += documents
             gaps += pruning.gaps_of(file, text, documents)
         # This is what is left of `export > file` after a failure.

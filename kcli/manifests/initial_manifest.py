@@ -66,7 +66,7 @@ class InitialManifest:
             if resource.section != FEATURES and (resource.section != BROKERS or resource.name == ALL_BROKERS)
         }
         if len(resources) < len(self._manifest.resources):
-            print_message("Left out of the manifest: feature levels, and the settings of single brokers.")
+            print_message("Skipped in the manifest: feature levels and per-broker configs.")
         return self._manifest._replace(resources=resources, cluster_id=None)
 
     def apply_to_hosts(self, report: Report, connection: Connection, *, yes: bool) -> Report:
@@ -83,7 +83,7 @@ class InitialManifest:
                 manifest = manifest if has_authorizer(admin) else _without_security(manifest)
                 job = applying.prepare(target, manifest, self._paths, Mode())
                 if consent is Consent.ONLY_HARMLESS and (losses := render.losses(job.plan)):
-                    raise Failure("\n".join(losses), "To do that:", command=("manifest", "apply", *self._paths))
+                    raise Failure("\n".join(losses), "To apply it:", command=("manifest", "apply", *self._paths))
                 result = applying.carry_out(target, job, Mode(yes=consent is not Consent.ASK))
         except Failure as failure:
             failure.message = f"The cluster is up, but the manifest has not been applied.\n{failure.message}"
@@ -95,6 +95,6 @@ class InitialManifest:
 def _without_security(manifest: Manifest) -> Manifest:
     resources = {key: fields for key, fields in manifest.resources.items() if key.section not in (ACLS, USERS)}
     if len(resources) < len(manifest.resources):
-        print_message("Left out of the manifest: ACLs and passwords, since the cluster has no authorizer.")
+        print_message("Skipped in the manifest: ACLs and passwords, because the cluster has no authorizer.")
     scope = manifest.scope and {key: patterns for key, patterns in manifest.scope.items() if key != USERS}
     return manifest._replace(resources=resources, scope=scope, passwords={})

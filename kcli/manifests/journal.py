@@ -116,7 +116,7 @@ def only_run(cluster_id: str | None) -> Iterator[None]:
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                raise Failure("Another kcli manifest is changing this cluster", "Wait until it has ended.") from None
+                raise Failure("Another kcli manifest run is changing this cluster", "Wait for it to finish.") from None
         yield
 
 

@@ -23,5 +23,5 @@ manifest_option = click.option(
     multiple=True,
     metavar="FILE",
     callback=_read,
-    help="Give the cluster the topics, ACLs and users of this manifest, like 'kcli manifest apply'; repeatable.",
+    help="Create the topics, ACLs and users in this manifest, like 'kcli manifest apply'; repeatable.",
 )

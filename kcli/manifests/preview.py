@@ -141,7 +141,7 @@ class _Preview:
         growing -= {change.resource for change in self._changes(*replicas.STEPS)}
         moving = {Resource(TOPICS, topic) for topic, _ in moves_in_progress(self._admin)} if growing else set()
         self._refusals += [
-            f"{title(resource)} cannot get partitions before its reassignment has ended."
+            f"Cannot add partitions to {title(resource)} until its reassignment has finished."
             for resource in sorted(growing & moving)
         ]
 
@@ -152,7 +152,7 @@ class _Preview:
             for change in self._changes(Step.ADD_PARTITIONS, Step.TOPIC_SETTINGS)
             if change.step == Step.ADD_PARTITIONS or internal_topics.ends_compaction(change.new)
         )
-        advice = "Only kcli topics and kcli configs add partitions to it, or end its compaction."
+        advice = "Use kcli topics to add partitions to it, or kcli configs to disable its compaction."
         self._refusals += [f"{warning} {advice}" for warning in internal_topics.warnings(harmed)]
 
     def _disruption_costs(self) -> Costs:
@@ -173,7 +173,7 @@ class _Preview:
         try:
             return activity.group_uses(self._admin)
         except Failure as failure:
-            self._warnings.append(f"Which groups are affected is unknown: {failure.message}")
+            self._warnings.append(f"Could not determine the affected groups: {failure.message}")
             return ()
 
     def _access_warnings(self) -> Iterator[str]:
@@ -186,6 +186,6 @@ class _Preview:
             topics = [topic.name for topic in self._admin.list_topics()]
             uses += activity.producer_uses(self._admin, change.topics_at_risk(topics))
         except Failure as failure:
-            yield f"Which producers are affected is unknown: {failure.message}"
+            yield f"Could not determine the affected producers: {failure.message}"
         is_open = authorizer.settings(self._admin).allows_if_no_acl is not False
         yield from access.warnings(change, uses, may_allow_without_acl=is_open)

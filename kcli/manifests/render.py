@@ -160,12 +160,12 @@ def refusals(rows: Iterable[tuple[Change, Refused]]) -> list[str]:
 
 
 def unappliable(refusal: str) -> str:
-    return f"apply would refuse: {refusal}"
+    return f"apply would fail: {refusal}"
 
 
 def refused(plan: Plan) -> tuple[str, ...]:
     lines = few_lines(plan.refusals, MAX_PROBLEMS)
-    return ("This cannot be carried out, and nothing was changed:", *(f"  {line}" for line in lines))
+    return ("The plan cannot be applied, and nothing was changed:", *(f"  {line}" for line in lines))
 
 
 def progress(step: Step, number: int, total: int) -> str:
@@ -178,7 +178,7 @@ def done(made: Sequence[Change], undo_command: str | None) -> str:
 
 
 def stopped(made: Sequence[Change], planned: Sequence[Change], undo_command: str | None) -> str:
-    text = f"Stopped after {count(made)} of {count_changes(planned)}. The same command makes a new plan, and continues."
+    text = f"Stopped after {count(made)} of {count_changes(planned)}. Repeat the command to replan and continue."
     return f"{text}\nTo undo what was done: {undo_command}" if undo_command else text
 
 

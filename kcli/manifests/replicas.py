@@ -31,7 +31,9 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
     in_progress, current = moves_in_progress(admin), query_layout(admin, window_ms=None)
     begun = {key: tuple(b for b in move.replicas if b not in move.removing) for key, move in in_progress.items()}
     if others := sorted(key for key, replicas in begun.items() if factors.get(key.topic) != len(replicas)):
-        raise Failure(f"Replicas cannot change before another reassignment has ended: {partition_names(others)}")
+        raise Failure(
+            f"Cannot change the replication factor while another reassignment is in progress: {partition_names(others)}"
+        )
     brokers = frozenset(current.layout.brokers)
     placements = {
         key: Placement(brokers, factors[key.topic]) for key in current.layout.partitions if key.topic in factors

@@ -26,7 +26,7 @@ CONFLICT_MARKER = re.compile(r"^(?:<{7}|>{7}|={7}(?=\r?$)|\|{7})(?=\s|$)", re.MU
 ODD_SPACES = "\u00a0\u2000-\u200b\u202f\u205f\u3000"
 ODD_SPACE = re.compile(f"[{ODD_SPACES}]")
 MISPLACED_SPACE = re.compile(f"(?:^-?|:)[{ODD_SPACES}]|[{ODD_SPACES}]$")
-QUOTES_ADVICE = 'Put values in quotes that begin with @, *, ! or >, or that contain ${...}: "${NAME}".'
+QUOTES_ADVICE = 'Quote values that begin with @, *, ! or >, or that contain ${...}, as in "${NAME}".'
 
 
 def files_of(path: str) -> list[str]:
@@ -39,7 +39,7 @@ def files_of(path: str) -> list[str]:
         return [path]
 
     def refuse(error: OSError) -> None:
-        raise Setup(f"Unable to read folder {error.filename}", f"{error.strerror}.")
+        raise Setup(f"Unable to read directory {error.filename}", f"{error.strerror}.")
 
     files = list[str]()
     visited = set[str]()
@@ -54,17 +54,19 @@ def files_of(path: str) -> list[str]:
                 files.append(file)
             elif os.path.islink(file) and not os.path.exists(file):
                 raise Setup(
-                    f"{file} is a link to {os.readlink(file)}, which does not exist and may have had manifests",
+                    (f"{file} is a symlink to {os.readlink(file)}, which does not exist and may have had manifests"),
                     "Restore its target, or remove the link.",
                 )
     if not files:
-        raise Setup(f"The folder {path} has no files that end in {', '.join(SUFFIXES)}")
+        raise Setup(f"The directory {path} has no files that end in {', '.join(SUFFIXES)}")
     return sorted(files)
 
 
 def read_text(path: str) -> tuple[str, str]:
     """The text of a file with its byte order mark, and its encoding. Raises Setup."""
-    data = documents.read_bytes("/dev/stdin" if path == STANDARD_INPUT else path, MAX_BYTES, "50,000 topics take less.")
+    data = documents.read_bytes(
+        "/dev/stdin" if path == STANDARD_INPUT else path, MAX_BYTES, "That is enough for 50,000 topics."
+    )
     try:
         return documents.decode_text(data)
     except ValueError as error:
@@ -81,7 +83,7 @@ def parse(text: str, file: str) -> list[Node]:
     text = text.removeprefix("\ufeff")
     if marker := CONFLICT_MARKER.search(text):
         line = text.count("\n", 0, marker.start()) + 1
-        raise Setup(f"{file}, line {line}: a merge has left a conflict here", "Resolve it, and remove its markers.")
+        raise Setup(f"{file}, line {line}: unresolved merge conflict", "Resolve it, and remove the conflict markers.")
     try:
         return _Builder(yaml.parse(text, getattr(yaml, "CBaseLoader", yaml.BaseLoader)), file).documents()
     except InvalidYaml as error:
@@ -90,19 +92,19 @@ def parse(text: str, file: str) -> list[Node]:
         line = error.problem_mark.line if error.problem_mark else 0
         source = "".join(text.split("\n")[line : line + 1])
         advice = QUOTES_ADVICE if any(mark in source for mark in ("@", "*", "!", ">", "${")) else None
-        advice = "Indent with blanks, not with tabs." if "\t" in source else advice
-        advice = "Remove the lines with ```: they belong to a page about the file." if "```" in source else advice
+        advice = "Indent with spaces, not tabs." if "\t" in source else advice
+        advice = "Remove the ``` lines, which are Markdown code fences." if "```" in source else advice
         # The parser notices such a space only at the next name.
         for number, previous in [*enumerate(text.split("\n")[: line + 1], start=1)][-2:]:
             advice = f"In line {number}, {_space_problem(previous)}." if ODD_SPACE.search(previous) else advice
-        raise Setup(f"{file}, line {line + 1}: this is not YAML: {error.problem}", advice) from error
+        raise Setup(f"{file}, line {line + 1}: invalid YAML: {error.problem}", advice) from error
     except yaml.YAMLError as error:
-        raise Setup(f"{file} is not YAML: it has control characters") from error
+        raise Setup(f"{file} is not valid YAML: it contains control characters") from error
 
 
 def _space_problem(text: str) -> str:
     space = ODD_SPACE.findall(text)[0]
-    return f"a {unicodedata.name(space).lower()} (U+{ord(space):04X}) has to be replaced by a blank"
+    return f"a {unicodedata.name(space).lower()} (U+{ord(space):04X}) must be replaced with a regular space"
 
 
 class _Builder:
@@ -172,7 +174,7 @@ class _Builder:
         items, merged = dict[str, Node](), dict[str, Node]()
         for key in self._children():
             if not isinstance(key, yaml.ScalarEvent):
-                raise InvalidYaml("a name has to be text; one with { or [ needs quotes", _line(key))
+                raise InvalidYaml("a key must be a string; quote it if it contains { or [", _line(key))
             self._read_text(key)
             value = self._node(next(self._events), depth + 1)
             if key.value == MERGE_KEY and not key.style:
@@ -181,7 +183,7 @@ class _Builder:
                         raise InvalidYaml("only mappings can be merged with <<", _line(key))
                     merged = {**source.value, **merged}
             elif key.value in items:
-                raise InvalidYaml(f"the name {key.value} occurs twice", _line(key))
+                raise InvalidYaml(f"duplicate key {key.value}", _line(key))
             else:
                 items[key.value] = Node(value.value, self._file, _line(key))
         return merged | items if merged else items

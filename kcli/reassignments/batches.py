@@ -247,7 +247,7 @@ class Job:
             self.show_duration()
         if self._task.title is None or self._task.yes or not prompts.can_prompt():
             return
-        if not ask("Carry it out?", subject=Subject(self._admin, {topic for topic, _ in self._first.partitions})):
+        if not ask("Apply this plan?", subject=Subject(self._admin, {topic for topic, _ in self._first.partitions})):
             raise Setup("Nothing was changed.")
 
     def show_duration(self) -> None:
@@ -284,7 +284,7 @@ class Job:
             self._record(new_cordons)
         self._failures += cordons.restore_cordons(self._admin, former_cordons)
         for broker in sorted(self._task.former_cordons.keys() - self._goal.alive_at_start):
-            self._failures.append(f"The cordon of broker {broker} cannot be lifted: it is not alive.")
+            self._failures.append(f"Cannot remove the cordon: broker {broker} is not alive.")
         self._added_cordons = cordons.add_cordons(self._admin, new_cordons)
         if self._entry and (rejected := {change.broker for change in new_cordons} - self._added_cordons.keys()):
             journal.forget_cordons(self._entry, rejected)
@@ -304,13 +304,13 @@ class Job:
         preview, cluster = self._preview, self._first
         if self._state.ignored and self._options.pace.abort:
             names = render_batches.names(sorted(self._state.ignored))
-            print_message(f"Under-replicated already, and not in the plan: {names}.")
+            print_message(f"Already under-replicated, and not in the plan: {names}.")
         for line in render_batches.resumed(len(preview.done), [copy.key for copy in preview.moving]):
             print_message(line)
         # The cancellations of an unfinished run change the order of replicas, too.
         is_first_attempt = not self._resumed and (self._task.undone is None or self._task.undone.outcome == "done")
         if is_first_attempt and (changed := first_look.overwritten_changes(self._plan, self._goal)):
-            print_message(f"Somebody else has changed {render_batches.names(changed)}; the plan replaces that.")
+            print_message(f"Somebody else has changed {render_batches.names(changed)}; the plan overrides that change.")
         if not (cluster.moves or preview.moving or self._state.throttle.claims):
             throttles.warn_of_throttles(self._admin)
         is_limit_given = self._options.disk_limit is not None
@@ -361,7 +361,7 @@ class Job:
                 render_batches.halted(moving, is_interrupt=isinstance(cause, Stopped), throttled=is_throttled)
             )
         elif run.state.under_replicated and not run.cancelled:
-            print_message("No moves were in progress.")
+            print_message("No reassignments were in progress.")
         self._report_skipped(run.decision.skipped)
         is_void = self._is_new_entry and self._has_moves and not (run.has_changed_replicas or self._preview.moving)
         if is_void and outcome != "done" and not (throttle.claims or self._task.former_cordons):
@@ -382,7 +382,7 @@ class Job:
         try:
             throttles.release_entries(self._admin, journal.recent_entries(self._cluster.id))
         except Failure as failure:
-            print_message(f"Earlier runs may have left throttles: {failure.message}")
+            print_message(f"Earlier runs may have left throttles behind: {failure.message}")
 
     def _outcome(self, run: Run, cause: Stopped | Failure | None) -> str:
         if cause is not None:
@@ -402,7 +402,7 @@ class Job:
         try:
             failures = cordons.restore_cordons(self._admin, cordons.restorations(self._admin, self._added_cordons))
         except Failure as failure:
-            failures = [f"The cordon stays until a rollback: {failure.message}"]
+            failures = [f"The cordon remains until you roll back: {failure.message}"]
         self._failures += failures
         if not failures:
             JOURNAL.forget(self._entry)
@@ -417,7 +417,7 @@ class Job:
             resume += ("--throttle", AUTO if throttle.auto else str(throttle.rate))
         commands = {
             "Resume with": resume,
-            "Stop the moves with": ("stop",) if is_moving else (),
+            "Cancel with": ("stop",) if is_moving else (),
             "Roll back with": ("apply", undone.id) if undone else ("rollback",),
         }
         for label, words in commands.items():

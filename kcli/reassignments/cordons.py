@@ -86,7 +86,7 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
         except (Refused, Unreachable) as failure:
             state = "may not be" if queries.is_transient(failure) else "is not"
             print_message(
-                f"Warning: broker {change.broker} {state} cordoned, and may get new partitions: {failure.message}"
+                f"Warning: broker {change.broker} {state} cordoned and may receive new partitions: {failure.message}"
             )
             if not queries.is_transient(failure):
                 continue

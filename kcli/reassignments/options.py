@@ -31,7 +31,7 @@ def number_callback(
     def callback(context: click.Context, parameter: click.Parameter, text: str | None) -> Number | None:
         if text is None:
             return None
-        usage = Usage(f"{parameter.opts[0]} {text} is not {expected}", f"Write it as {examples}.")
+        usage = Usage(f"{parameter.opts[0]} {text} is not {expected}", f"Expected a value such as {examples}.")
         try:
             number = parse(text)
         except ValueError as error:
@@ -48,27 +48,26 @@ PACE_OPTIONS = (
         "--throttle",
         default="-1",
         metavar="BYTES/S",
-        help=f"Limit for copying: 5000000, 50MB, 1GiB/s; or {AUTO}: as fast as all other replicas keep up.",
+        help=f"Replication throttle, such as 5000000, 50MB or 1GiB/s. '{AUTO}' adapts to replica lag.",
     ),
     click.option(
         "--moves-per-broker",
         type=click.IntRange(1),
         default=MOVES_PER_BROKER,
         metavar="N",
-        help="Partitions of 1 MB or more that one broker sends or receives at the same time. "
-        f"Default: {MOVES_PER_BROKER}.",
+        help=f"Maximum concurrent reassignments per broker, of partitions from 1 MB. Default: {MOVES_PER_BROKER}.",
     ),
     click.option(
         "--batch-size",
         type=click.IntRange(1),
         default=BATCH_SIZE,
         metavar="N",
-        help=f"Partitions that move at the same time, in all. Default: {BATCH_SIZE}.",
+        help=f"Maximum concurrent reassignments in the cluster. Default: {BATCH_SIZE}.",
     ),
     click.option(
         "--max-moving-bytes",
         metavar="BYTES",
-        help="Bytes that move at the same time: 500MB, 10GiB. A larger partition moves alone.",
+        help="Maximum total size of concurrent reassignments, such as 10GiB. A larger partition moves alone.",
     ),
     click.option(
         "--max-disk",
@@ -76,35 +75,33 @@ PACE_OPTIONS = (
         callback=number_callback(
             parse_share, minimum=0.01, maximum=1, expected="a percentage from 1% to 100%", examples="80%"
         ),
-        help=f"No move fills a log directory beyond this, not even for a moment. Default: {MAX_DISK:.0%}.",
+        help=f"Never fill a disk beyond this percentage, even temporarily. Default: {MAX_DISK:.0%}.",
     ),
     click.option(
         "--abort-on",
         type=click.Choice(ABORT_CONDITIONS),
         default=ABORT_CONDITIONS[0],
-        help="Stop, and cancel the moves in progress, when partitions outside the plan become under-replicated; or "
-        f"never. Default: {ABORT_CONDITIONS[0]}.",
+        help=f"Cancel the run if partitions outside the plan become under-replicated. Default: {ABORT_CONDITIONS[0]}.",
     ),
     click.option(
         "--broker-timeout",
         type=click.IntRange(1),
         default=BROKER_TIMEOUT_MS,
         metavar="MS",
-        help="Give up a move that has waited this long for a broker, or for room on a disk. "
-        f"Default: {BROKER_TIMEOUT_MS}.",
+        help=f"How long a reassignment may wait for a broker or disk space. Default: {BROKER_TIMEOUT_MS}.",
     ),
     click.option(
         "--interval",
         type=click.IntRange(1),
         default=INTERVAL_MS,
         metavar="MS",
-        help=f"Time between two queries of the cluster. Default: {INTERVAL_MS}.",
+        help=f"How often to poll the cluster. Default: {INTERVAL_MS}.",
     ),
 )
 OTHER_OPTIONS = (
-    click.option("--watch", is_flag=True, help="Show the progress: bytes copied, rate, time left."),
-    click.option("--no-elections", is_flag=True, help="Do not elect the preferred leaders that the plan changes."),
-    click.option("--force", is_flag=True, help="Also if the plan is for another cluster, or outdated."),
+    click.option("--watch", is_flag=True, help="Show progress: bytes copied, throughput and time remaining."),
+    click.option("--no-elections", is_flag=True, help="Skip the preferred leader election after each reassignment."),
+    click.option("--force", is_flag=True, help="Proceed even if the plan is outdated or for another cluster."),
 )
 
 

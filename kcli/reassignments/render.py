@@ -109,9 +109,9 @@ def not_started(refused: Refusals) -> str:
 
 def partly_started(keys: Collection[TopicPartition], *, throttled: bool, rollback_command: str) -> str:
     """What a plan has changed although some of its partitions were refused."""
-    throttles = " The throttles stay until --verify finds that nothing moves." if throttled else ""
+    throttles = " The throttles remain until --verify finds no reassignment in progress." if throttled else ""
     shown = few_of([str(key) for key in sorted(keys)])
-    return f"The rest of the plan has started: {shown}.{throttles}\nTo take it back: {rollback_command}"
+    return f"The rest of the plan has started: {shown}.{throttles}\nTo roll it back: {rollback_command}"
 
 
 def missing_partitions(keys: Collection[TopicPartition]) -> tuple[str, ...]:
@@ -223,17 +223,17 @@ def leftover_throttles(leftover: LeftoverThrottles, unthrottle_command: str) -> 
 
 def throttle_of_dead_broker(broker: int, unthrottle_command: str) -> str:
     return (
-        f"Broker {broker} is not alive, so its throttles, if it has any, are not cleared. When it is back, clear them "
+        f"Broker {broker} is not alive, so any throttles on it were not cleared. When it is back, clear them "
         f"with: {unthrottle_command}"
     )
 
 
 def uncleared_throttle(place: str, reason: str, unthrottle_command: str) -> str:
-    return f"The throttle of {place} is not cleared: {reason.rstrip('.')}. Clear it later with: {unthrottle_command}"
+    return f"The throttle on {place} was not cleared: {reason.rstrip('.')}. Clear it later with: {unthrottle_command}"
 
 
 def throttle_in_use(places: LeftoverThrottles, unthrottle_command: str) -> str:
-    return f"The throttle stays on {_places(places)} for other moves. After them, run: {unthrottle_command}"
+    return f"The throttle on {_places(places)} remains for other reassignments. Afterward, run: {unthrottle_command}"
 
 
 def planned_releases(places: LeftoverThrottles) -> list[str]:

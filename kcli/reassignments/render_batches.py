@@ -102,20 +102,20 @@ def bar(current: PlanProgress, columns: int = 120) -> str:
 
 
 def falling_behind(keys: Sequence[TopicPartition]) -> str:
-    return f"the new replicas of {names(keys)} fall behind: more is written than is copied."
+    return f"the new replicas of {names(keys)} are falling behind: data is produced faster than it is copied."
 
 
 def auto_throttle_begins(rate: int) -> str:
-    return f"The throttle begins at {format_size(rate)}/s."
+    return f"The initial throttle is {format_size(rate)}/s."
 
 
 def throttle_adjusted(rate: int, *, lagging: bool) -> str:
-    return f"{'Other replicas lag. ' if lagging else ''}The throttle is {format_size(rate)}/s now."
+    return f"{('Other replicas lag. ' if lagging else '')}The throttle is now {format_size(rate)}/s."
 
 
 def throttle_adopted(rate: int | None, *, was_auto: bool) -> str:
     change = "cleared" if rate is None else f"set to {format_size(rate)}/s"
-    return f"The throttle has been {change} from elsewhere{', and is no longer adjusted' if was_auto else ''}."
+    return f"The throttle was {change} by another command{(', and is no longer adjusted' if was_auto else '')}."
 
 
 def stopped_for_others(under_replicated: Sequence[TopicPartition], dead: Sequence[int]) -> str:
@@ -123,12 +123,14 @@ def stopped_for_others(under_replicated: Sequence[TopicPartition], dead: Sequenc
     cause = ""
     if dead:
         brokers = f"broker {dead[0]} is" if len(dead) == 1 else f"brokers {', '.join(map(str, dead))} are"
-        cause = f"{brokers} not alive any more; "
+        cause = f"{brokers} no longer alive; "
     return f"Stopped: {cause}under-replicated outside the plan: {names(under_replicated)}."
 
 
 def waiting(wait: Wait, keys: Sequence[TopicPartition]) -> str:
-    return f"Waiting for {wait.subject}: {names(sorted(keys))}. The limit is {format_duration(wait.limit_ms // 1000)}."
+    return (
+        f"Waiting for {wait.subject}: {names(sorted(keys))}. The timeout is {format_duration(wait.limit_ms // 1000)}."
+    )
 
 
 def retrying(message: str, limit_ms: int) -> str:
@@ -136,7 +138,7 @@ def retrying(message: str, limit_ms: int) -> str:
 
 
 def overflow(key: TopicPartition, full_disk: str) -> str:
-    return f"{names([key])} does not fit any more: {full_disk}."
+    return f"{names([key])} no longer fits: {full_disk}."
 
 
 def unmeasured(brokers: Sequence[int]) -> str:
@@ -147,7 +149,7 @@ def halted(moving: Sequence[TopicPartition], *, is_interrupt: bool, throttled: b
     """What a run leaves that has not reached its end."""
     start = "Interrupted. " if is_interrupt else ""
     if not moving:
-        return f"{start}Nothing of the plan is moving."
+        return f"{start}No reassignment from this plan is in progress."
     return f"{start}Still moving{', with the throttle' if throttled else ''}: {names(moving)}."
 
 
@@ -164,7 +166,7 @@ def skipped_partitions(reasons: Mapping[TopicPartition, str]) -> list[str]:
 
 
 def not_elected(reasons: Mapping[TopicPartition, str]) -> list[str]:
-    return [f"The leaders of {partitions} are left as they are: {reason}" for reason, partitions in _by_reason(reasons)]
+    return [f"The leaders of {partitions} were not changed: {reason}" for reason, partitions in _by_reason(reasons)]
 
 
 def failures(reasons: Mapping[TopicPartition, str]) -> tuple[str, ...]:

@@ -19,10 +19,10 @@ MAX_LABEL_WIDTH = 16
 # A larger cluster is summed up by rack, and only the brokers that change most are shown.
 MAX_BROKERS, MOST_CHANGED = 20, 5
 DRY_RUN = (
-    "Nothing has been changed: this was a dry run. --execute carries out the plan;\n"
-    "--plan-file FILE writes it for 'reassign apply'."
+    "Nothing has been changed: this was a dry run. --execute applies the plan;\n"
+    "--plan-file FILE saves it for 'reassign apply'."
 )
-WHAT_IF = "Nothing has been changed. --plan-file FILE writes the plan for 'reassign apply'."
+WHAT_IF = "Nothing has been changed. --plan-file FILE saves the plan for 'reassign apply'."
 MEASURES = {
     "disk": "fullest disk, over its share",
     "traffic": "busiest broker, over its share",

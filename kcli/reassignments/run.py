@@ -102,7 +102,7 @@ class Run:
                 if not moving:
                     self._release_throttles()
         except Failure as failure:
-            print_message(f"The present state of the moves is unknown: {failure.message}")
+            print_message(f"The current state of the reassignments is unknown: {failure.message}")
         return sorted(moving)
 
     def _round(self, time_ms: int) -> None:
@@ -149,10 +149,10 @@ class Run:
         cancelled = sorted({key for key in keys if responses[key] is None} | {replica.key for replica in relocations})
         self.cancelled.update(cancelled)
         if cancelled and self._watch:
-            print_message(f"Cancelled the moves in progress: {render_batches.names(cancelled)}.")
+            print_message(f"Cancelled the reassignments in progress: {render_batches.names(cancelled)}.")
         refusals = _final_refusals(responses, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
         self.refused_cancellations |= refusals
-        reasons = {key: f"The move cannot be cancelled: {refusal.message}" for key, refusal in refusals.items()}
+        reasons = {key: f"The reassignment cannot be cancelled: {refusal.message}" for key, refusal in refusals.items()}
         self.state = self.state.after_rejection(reasons)
         _raise_transient(responses)
 
@@ -215,7 +215,7 @@ class Run:
             for key, result in results.items():
                 is_new = broker in copies[key].destinations
                 if result and not (is_new and result.code == ErrorCode.REPLICA_NOT_AVAILABLE):
-                    message = f"Broker {broker} does not accept the directory {paths[broker][key]}: {result.message}"
+                    message = f"Broker {broker} rejected log directory {paths[broker][key]}: {result.message}"
                     responses[key] = Refused(result.code, message)
         return responses
 

@@ -25,7 +25,7 @@ from kcli.text.quantities import parse_rate
 from kcli_protocol.errors import ErrorCode
 
 NOWHERE = LeftoverThrottles((), ())
-RATE_ADVICE = "Write 50000000, 50MB or 1GiB/s."
+RATE_ADVICE = "Examples: 50000000, 50MB, 1GiB/s."
 
 
 def parse_rate_option(option: str, text: str) -> int:
@@ -76,7 +76,7 @@ def check_readable(admin: Admin, keys: Collection[ConfigKey], alive: Collection[
         if isinstance(settings, Refused):
             raise settings if is_transient(settings) else rejected_throttle(admin, settings)
     if live_brokers or topics:
-        raise Refused(ErrorCode.REQUEST_TIMED_OUT, "The present throttles could not be read.")
+        raise Refused(ErrorCode.REQUEST_TIMED_OUT, "The current throttles could not be read.")
 
 
 def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Refused]:
@@ -98,7 +98,9 @@ def change_throttles(admin: Admin, changes: ConfigChanges) -> dict[ConfigKey, Re
 
 def rejected_throttle(admin: Admin, refusal: Refused) -> Failure:
     if refusal.code in (*NOT_OFFERED, ErrorCode.INVALID_CONFIG) or is_not_offered(admin, refusal):
-        return Failure(f"This cluster takes no throttle: {refusal.message}", "Repeat the command without --throttle.")
+        return Failure(
+            f"This cluster does not support throttles: {refusal.message}", "Repeat the command without --throttle."
+        )
     return refusal
 
 
@@ -113,7 +115,7 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
     for refusal in refusals.values():
         raise refusal if is_transient(refusal) else rejected_throttle(admin, refusal)
     for broker in sorted(brokers - {*alive}):
-        print_message(f"Broker {broker} is not alive, and gets no throttle.")
+        print_message(f"Broker {broker} is not alive, so no throttle is set on it.")
     return frozenset(brokers & {*alive})
 
 
@@ -216,7 +218,7 @@ def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]
     for key in claims.keys() - configs.keys():
         is_broker = key.kind == "broker"
         if is_broker and int(key.name) in silent:
-            failures[key] = Unreachable("it does not answer")
+            failures[key] = Unreachable("it does not respond")
         else:
             failures[key] = Failure(
                 "it is not alive" if is_broker and int(key.name) not in alive else "it cannot be read"
@@ -314,7 +316,7 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
     if count and not force:
         raise Failure(
             "1 reassignment is still in progress" if count == 1 else f"{count} reassignments are still in progress",
-            "Wait for --verify, which clears the throttles; --force clears them now.",
+            "Wait until --verify clears the throttles, or clear them now with --force.",
         )
     settings = _all_throttles(admin)
     leftover = throttles.find_leftover(settings)

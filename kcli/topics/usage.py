@@ -48,7 +48,7 @@ def consumer_lines(admin: Admin, topics: Collection[str]) -> list[str]:
     """A sentence about the groups that have offsets in these topics, if there are any."""
     groups = _if_known(admin, lambda: _consuming_groups(admin, topics))
     if groups is None:
-        return ["It is unknown which groups consume these records."]
+        return ["Could not determine which groups consume these records."]
     return [f"Consumed by {'group' if len(groups) == 1 else 'the groups'} {few_of(groups)}."] if groups else []
 
 

@@ -119,7 +119,7 @@ def stopped(cluster: Moved) -> None:
         cluster.nodes[1].kill()
         said, code = _output_and_code(client.wait(WAIT_S))
     assert code == 1, said
-    assert "Stopped: broker 1 is not alive any more; under-replicated outside the plan: audit-0." in said, said
+    assert "Stopped: broker 1 is no longer alive; under-replicated outside the plan: audit-0." in said, said
     cluster.nodes[1].start()
     assert cluster.moving() == []
     told, code = cluster.part("apply", "plan.json", *LOOK)
@@ -139,13 +139,13 @@ def shared(cluster: Moved) -> None:
         line = ("reassign", "apply", "short.json", "--throttle", FAST, "--bootstrap-server", cluster.bootstrap, *LOOK)
         with RunningKcli(*line, cwd=cluster.folder, XDG_STATE_HOME=str(cluster.folder / "other")) as other:
             output, code = _output_and_code(other.wait(WAIT_S))
-        assert (code, "The throttle stays on brokers 0,3 for other moves." in output) == (0, True), output
+        assert (code, "The throttle on brokers 0,3 remains for other reassignments." in output) == (0, True), output
         assert f"{FOLLOWER_RATE}=1000 " in cluster.run(*standing[:-1], "3", "--describe")[0]
         client.process.kill()
     cluster.nodes[2].stop()
     output, code = cluster.part("rollback", *LOOK)
-    assert "Cancelled the moves in progress: orders-0." in output, output
-    assert (code, "The throttle of broker 2 is not cleared: it is not alive." in output) == (1, True), output
+    assert "Cancelled the reassignments in progress: orders-0." in output, output
+    assert (code, "The throttle on broker 2 was not cleared: it is not alive." in output) == (1, True), output
     assert "Replicas: 3,0\t" in cluster.run("topics", "--describe", "--topic", "orders")[0]
     cluster.nodes[2].start()
     until(lambda: cluster.part("unthrottle", "--leftovers")[1] == 0, WAIT_S, "broker 2 to be back", SLOW_STEP_S)

@@ -230,7 +230,7 @@ def test_the_list_counts_a_fault_and_the_doctor_warns_of_it_while_it_can_fire(cl
     with Asking(cluster.addresses[1]) as client:
         client.ask(ListGroupsRequest())
         report, _, exit_code = kcli("doctor faults")
-        assert (f"is in force: {rule}." in report, f"--dir {cluster.dir}" in report, exit_code) == (True, True, 2)
+        assert (f"is active: {rule}." in report, f"--dir {cluster.dir}" in report, exit_code) == (True, True, 2)
         client.ask(ListGroupsRequest())
     assert kcli("doctor faults")[2] == 0
     assert kcli("cluster fault")[0].split()[-3:] == ["2", "times", "2"]

@@ -169,5 +169,9 @@ def test_partitions_move_where_there_are_no_throttles_and_no_elections(services:
     for command in ("apply plan.json --yes", "--execute --reassignment-json-file plan.json"):
         result = services.call("redpanda", f"reassign {command} --throttle 1000000")
         printed = (result.stdout + result.stderr).decode()
-        assert (result.returncode, "takes no throttle" in printed, "not cleared" in printed) == (1, True, False)
+        assert (result.returncode, "does not support throttles" in printed, "not cleared" in printed) == (
+            1,
+            True,
+            False,
+        )
     services.output("kafka", "topics delete tiered --yes")

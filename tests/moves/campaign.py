@@ -24,7 +24,7 @@ MAX_ROUNDS = 600  # of a run without troubles
 MAX_REPETITIONS = 3
 # The chance of each trouble in a round.
 TROUBLES = {"broker": 0.04, "topic": 0.03, "request": 0.1, "kill": 0.04, "interrupt": 0.04, "stop": 0.01}
-NO_ROOM = ("There is no room", "The move was cancelled", "The plan has no safe order")
+NO_ROOM = ("Not enough disk space", "The reassignment was cancelled:", "The plan has no safe order")
 
 
 class Killed(BaseException):

@@ -16,7 +16,7 @@ def test_a_copy_begins_only_when_the_replica_that_makes_room_is_deleted(story):
     story.ann.apply(plan(coming=[(0,)], full=[(2,)]))
     story.play(60, story.ann)
     assert (story.replicas("full")[0], story.replicas("coming")) == ((2,), [(1,)])
-    assert "Waiting for room in /data on broker 0: coming-0. The limit is 5m 0s." in story.ann.output
+    assert "Waiting for space in /data on broker 0: coming-0. The timeout is 5m 0s." in story.ann.output
     assert not story.finish(story.ann).failed
     assert story.replicas("coming") == [(0,)]
 
@@ -35,7 +35,9 @@ def test_the_copies_of_another_operator_count_with_their_full_size(story):
     story.bob.apply(plan(bobs=[(2,)]))
     story.play(1, story.ann)
     report = story.finish(story.bob, step_s=10)
-    assert report.failures == ("bobs-0: There is no room: /data on broker 2 would be 250.0 MB above 95% of 1.0 GB.",)
+    assert report.failures == (
+        "bobs-0: Not enough disk space: /data on broker 2 would be 250.0 MB above 95% of 1.0 GB.",
+    )
 
 
 def test_records_produced_during_a_throttled_move_need_disk_space(story):
@@ -53,7 +55,7 @@ def test_a_copy_is_cancelled_when_producers_take_its_room(story):
     story.play(100, story.ann)
     assert story.cluster.disks[1][0].used < 950 * MB
     assert story.replicas("t") == [(0,), (2, 0)]
-    assert "Cancelled the moves in progress: t-0." in story.ann.output
+    assert "Cancelled the reassignments in progress: t-0." in story.ann.output
 
 
 def test_a_new_replica_is_created_in_a_directory_with_room(story):

@@ -65,7 +65,7 @@ def test_a_move_that_somebody_has_cancelled_is_not_started_again(story):
     story.ann.apply(plan(t=[(1,)]), options(1))
     story.play(2, story.ann)
     story.cluster.cancel(story.cluster.partition(("t", 0)))
-    assert story.finish(story.ann).failures == ("t-0: Neither in place nor moving: the reassignment was cancelled.",)
+    assert story.finish(story.ann).failures == ("t-0: The reassignment was cancelled before it completed.",)
 
 
 def test_a_cancelled_move_is_not_done_because_a_broker_still_lists_its_new_replica(story):
@@ -84,7 +84,7 @@ def test_a_dead_broker_holds_up_only_the_moves_that_need_it(story):
     story.topic("t", (0, 3), (0,), (0, 3))
     story.cluster.kill_broker(3)
     story.ann.apply(plan(t=[(1, 3), (3,), (3, 0)]))
-    assert story.finish(story.ann).failures == ("t-1: The move needs broker 3, which is not alive.",)
+    assert story.finish(story.ann).failures == ("t-1: The reassignment needs broker 3, which is not alive.",)
     assert story.replicas("t") == [(1, 3), (0,), (3, 0)]
 
 
@@ -97,14 +97,14 @@ def test_a_resumed_run_gives_up_a_move_that_waits_for_a_replica_that_it_keeps(st
     story.ann.apply(plan(t=[(3, 2)]), options(abort=False, broker_timeout_ms=30_000))
     report = story.finish(story.ann)
     assert (report.data["outcome"], report.data["awaited"][0]["brokers"], story.cluster.moving) == ("stopped", [2], {})
-    assert "Waiting for broker 2, which is not alive: t-0. The limit is 30 s." in story.ann.output
+    assert "Waiting for broker 2, which is not alive: t-0. The timeout is 30 s." in story.ann.output
 
 
 def test_a_copy_that_never_catches_up_is_given_up(story):
     story.topic("t", (0,), write_rate=2_000)
     story.ann.apply(plan(t=[(1,)]), options()._replace(throttle=1_000))
     report = story.finish(story.ann, step_s=60)
-    assert report.failures == ("t-0: Gave up waiting for new replicas that do not catch up.",)
+    assert report.failures == ("t-0: Gave up waiting for new replicas that are not catching up.",)
     assert (story.cluster.moving, story.configs()) == ({}, {})
 
 
@@ -185,7 +185,7 @@ def test_a_cluster_without_elections_completes_the_plan(story):
     story.ann.admin.interfere = reject
     story.ann.apply(plan(t=[(1, 0)]))
     assert not story.finish(story.ann).failed
-    assert story.ann.output[-1] == "The leaders of t-0 are left as they are: Not here."
+    assert story.ann.output[-1] == "The leaders of t-0 were not changed: Not here."
 
 
 def test_a_rollback_cancels_a_move_to_a_dead_broker_and_restores_the_first_order(story):

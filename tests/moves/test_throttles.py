@@ -56,7 +56,7 @@ def test_the_run_that_ends_last_clears_the_rate_and_the_first_restores_a_standin
     story.bob.apply(plan(long=[(1,)]), options(4))
     story.finish(story.ann, story.bob)
     assert rate(story, "long", 1) == 2
-    assert story.ann.output[-1].startswith("The throttle stays on brokers 0,1 for other moves.")
+    assert story.ann.output[-1].startswith("The throttle on brokers 0,1 remains for other reassignments.")
     story.play(1, story.bob)
     assert rate(story, "long", 1) == 4
     story.finish(story.bob)
@@ -126,5 +126,5 @@ def test_nothing_moves_on_a_cluster_that_takes_no_throttle(story):
     story.ann.admin.interfere = reject
     story.ann.apply(plan(t=[(1,)]), options(1))
     assert story.finish(story.ann).failed
-    assert story.ann.output == ["This cluster takes no throttle: Not here."]
+    assert story.ann.output == ["This cluster does not support throttles: Not here."]
     assert (story.replicas("t"), story.ann.entries()) == ([(0,)], [])

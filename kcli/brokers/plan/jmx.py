@@ -12,7 +12,7 @@ ALL_ADDRESSES = ("0.0.0.0", "::", "")
 _URL = re.compile(r"service:jmx:rmi:(?://[^/]*)?/jndi/rmi://(\[[^\]]+\]|[^:/]*):([0-9]+)/jmxrmi")
 _ADDRESS = re.compile(r"(\[[^\]]+\]|[^:]*):([0-9]+)")
 ALTERNATIVES = (
-    "For metrics of any cluster use kcli monitor --once, kcli lag, kcli topics --describe, kcli metadata-quorum"
+    "For metrics from any cluster, use kcli monitor --once, kcli lag, kcli topics --describe or kcli metadata-quorum"
 )
 
 
@@ -32,7 +32,7 @@ def parse_jmx_url(url: str) -> JmxAddress:
     if match is None:
         is_jmx = url.startswith("service:jmx:")
         message = f"Wrong JMX URL: {url}" if is_jmx else "Service URL must start with service:jmx:"
-        raise Usage(message, "It is the address of metrics.listener: service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi")
+        raise Usage(message, "Use the address of metrics.listener: service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi")
     return JmxAddress(match[1].strip("[]") or "localhost", int(match[2]))
 
 
@@ -42,7 +42,7 @@ def choose_broker(brokers: Sequence[Broker], broker_id: int | None) -> Broker:
         if broker_id in (None, broker.id):
             return broker
     existing = ", ".join(str(broker.id) for broker in brokers) or "none"
-    raise Setup(f"There is no broker {broker_id}", f"There are {existing}.")
+    raise Setup(f"There is no broker {broker_id}", f"Brokers: {existing}.")
 
 
 def metrics_address(broker: Broker, settings: Mapping[str, str | None]) -> JmxAddress:
@@ -51,12 +51,12 @@ def metrics_address(broker: Broker, settings: Mapping[str, str | None]) -> JmxAd
     if match is None:
         raise Failure(
             f"Broker {broker.id} has no {LISTENER}. Only Java programs can read Apache Kafka's JMX metrics",
-            f"{ALTERNATIVES}. A node of kcli has metrics with {LISTENER}=localhost:9404 in its server.properties.",
+            (f"{ALTERNATIVES}. On a kcli node, set {LISTENER}=localhost:9404 in server.properties."),
         )
     if not int(match[2]):
         raise Failure(
-            f"The port of broker {broker.id}'s {LISTENER} was chosen when it started",
-            "Its log has the port: --jmx-url service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi",
+            f"The {LISTENER} of broker {broker.id} uses a port that was assigned at startup",
+            "Find the port in its log, then use --jmx-url service:jmx:rmi:///jndi/rmi://HOST:PORT/jmxrmi",
         )
     host = match[1].strip("[]")
     return JmxAddress(broker.host if host in ALL_ADDRESSES else host, int(match[2]))

@@ -20,5 +20,5 @@ SUBCOMMANDS = LazySubcommands({"can-stop": f"{__package__}.can_stop"})
 @options.connection
 @options.output
 def command(admin: Admin) -> Report:
-    """List the brokers of a cluster with their addresses and states. A star marks the active controller."""
+    """List the brokers with their addresses and states. An asterisk marks the active controller."""
     return brokers.list_brokers(admin)

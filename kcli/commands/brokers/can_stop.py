@@ -31,24 +31,24 @@ class StopRequest(NamedTuple):
 
 @click.command("can-stop", cls=options.Tool, examples=EXAMPLES)
 @click.argument("ids", metavar="[ID]...", type=options.INT, nargs=-1)
-@click.option("--rack", "racks", metavar="RACK", multiple=True, help="All brokers of this rack; can be repeated.")
-@click.option("--wait", is_flag=True, help="Wait until the answer is yes, unless waiting cannot help.")
+@click.option("--rack", "racks", metavar="RACK", multiple=True, help="Check all brokers in this rack; repeatable.")
+@click.option("--wait", is_flag=True, help="Wait until it is safe to stop. Fails immediately if waiting cannot help.")
 @click.option(
-    "--timeout", "timeout_s", type=click.IntRange(1), metavar="S", help="With --wait: give up after so many seconds."
+    "--timeout", "timeout_s", type=click.IntRange(1), metavar="S", help="With --wait: the timeout in seconds."
 )
 @options.connection(opened=False)
 @options.output
 @options.gathered(request=StopRequest)
 def can_stop(connection: Connection, request: StopRequest) -> Report:
-    """Say whether brokers or controllers can be stopped together, and if not, why. Changes nothing.
+    """Check whether it is safe to stop brokers or controllers, for example in a rolling restart.
 
-    They can if no partition would be offline or refuse writes with acks=all, and the quorum keeps its majority. The
-    exit code is 0 for yes, 2 for no, and 1 if the cluster does not tell.
+    It is safe if no partition would go offline or reject writes with acks=all, and the quorum would keep its majority.
+    Exits with 0 if it is safe, 2 if it is not, and 1 if that cannot be determined. Changes nothing.
     """
     if not request.ids and not request.racks:
-        raise Usage("Name the brokers by their ids, or with --rack.")
+        raise Usage("Specify broker ids or --rack.")
     if request.timeout_s and not request.wait:
-        raise Usage("--timeout goes with --wait")
+        raise Usage("--timeout requires --wait")
     outage, snapshot = wait_for_stop(
         connection,
         request.ids,
@@ -65,11 +65,13 @@ def _report(outage: Outage, snapshot: Snapshot, racks: Sequence[str], *, has_wai
     advice = []
     if racks and outage.quorum and (separate := {*outage.quorum.voters} - brokers - {*outage.nodes}):
         names = outage_text.node_names(separate, "controller")
-        advice.append(f"The cluster does not tell the rack of {names}. Add the ids of those that stop, too.")
+        advice.append(f"The cluster does not report the rack of {names}. If any of them will also stop, add their ids.")
     if not all(row.can_recover for row in outage.partitions):
-        advice.append("Waiting does not help. Add replicas with 'kcli reassign set-rf', or move them with 'drain'.")
+        advice.append("Waiting will not help. Add replicas with 'kcli reassign set-rf', or move them with 'drain'.")
     elif not outage.can_recover:
-        advice.append("Waiting does not help. A quorum needs three controllers to lose one, five to lose two.")
+        advice.append(
+            "Waiting will not help. A quorum needs three controllers to tolerate one failure, and five to tolerate two."
+        )
     elif not outage.is_harmless and not has_waited:
         advice.append("With --wait, the command waits until the others have caught up.")
     return Report(

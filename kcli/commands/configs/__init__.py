@@ -31,7 +31,7 @@ EXAMPLES = """
     kcli configs diff --topic orders --topic pays
     kcli configs undo
 """
-ACTIONS = {"describe": "Show settings.", "alter": "Change settings."}
+ACTIONS = {"describe": "Show the configs of an entity.", "alter": "Change the configs of an entity."}
 # These are keys in click's context.
 ENTITIES, LINE = "kcli.configs.entities", "kcli.configs.line"
 
@@ -96,49 +96,49 @@ def check_options(given: Given) -> None:
     metavar="TYPE",
     multiple=True,
     shell_complete=_entity_types,
-    help=f"The kind of entity: {', '.join(plan.TYPES)}.",
+    help=f"The entity type: {', '.join(plan.TYPES)}.",
 )
 @click.option(
     "--entity-name",
     metavar="NAME",
     multiple=True,
     shell_complete=_entity_names,
-    help="The name of the entity. Default of --describe: all.",
+    help="The entity name. By default, --describe shows all entities.",
 )
-@click.option("--entity-default", is_flag=True, help="The defaults for entities without settings of their own.")
+@click.option("--entity-default", is_flag=True, help="The default configs for the entity type.")
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="A topic.")
 @click.option("--broker", metavar="ID", help="A broker.")
-@click.option("--broker-defaults", is_flag=True, help="The defaults for all brokers.")
-@click.option("--broker-logger", metavar="ID", help="The loggers of a broker.")
+@click.option("--broker-defaults", is_flag=True, help="The cluster-wide broker defaults.")
+@click.option("--broker-logger", metavar="ID", help="The log levels of a broker.")
 @click.option("--group", metavar="GROUP", shell_complete=options.group_names, help="A group.")
-@click.option("--client-metrics", metavar="NAME", help="A subscription to metrics of clients.")
-@click.option("--user", metavar="USER", help="A user: quotas and passwords.")
-@click.option("--user-defaults", is_flag=True, help="The default quotas of users.")
-@click.option("--client", metavar="CLIENT-ID", help="A client: quotas.")
-@click.option("--client-defaults", is_flag=True, help="The default quotas of clients.")
-@click.option("--ip", metavar="ADDRESS", help="An address: its limit of new connections.")
-@click.option("--ip-defaults", is_flag=True, help="The default limit of addresses.")
-@click.option("--all", "every", is_flag=True, help="With --describe: include settings that have their defaults.")
+@click.option("--client-metrics", metavar="NAME", help="A client metrics subscription.")
+@click.option("--user", metavar="USER", help="A user's quotas and SCRAM credentials.")
+@click.option("--user-defaults", is_flag=True, help="The default user quotas.")
+@click.option("--client", metavar="CLIENT-ID", help="A client id's quotas.")
+@click.option("--client-defaults", is_flag=True, help="The default client quotas.")
+@click.option("--ip", metavar="ADDRESS", help="An IP address's connection rate quota.")
+@click.option("--ip-defaults", is_flag=True, help="The default connection rate quota for IP addresses.")
+@click.option("--all", "every", is_flag=True, help="With --describe: include default values.")
 @click.option(
     "--only",
     metavar="NAME",
     multiple=True,
     shell_complete=options.setting_names("entity"),
-    help="With --describe: only this config, even if it has its default; repeatable.",
+    help="With --describe: show only this config, even if it is not overridden; repeatable.",
 )
 @click.option(
     "--add-config",
     metavar="NAME=VALUE,...",
     shell_complete=options.setting_names("entity"),
-    help="Set these; put a value with commas in [brackets].",
+    help="The configs to set. Enclose values that contain commas in [brackets].",
 )
-@click.option("--add-config-file", metavar="FILE", help="Set what this properties file contains.")
+@click.option("--add-config-file", metavar="FILE", help="Set the configs in this properties file.")
 @click.option(
     "--delete-config",
     metavar="NAME,...",
     multiple=True,
     shell_complete=options.setting_names("entity"),
-    help="Delete these, so that the defaults are in effect again.",
+    help="The configs to delete, which restores their defaults.",
 )
 @options.dry_run
 @options.yes
@@ -157,7 +157,7 @@ def command(
     yes: bool,
     **_entity_options: object,
 ) -> Report:
-    """Describe and change the settings of topics, brokers, groups, users and clients."""
+    """Describe or alter the configs, quotas and credentials of topics, brokers, groups, users and clients."""
     # The order of the options that name entities matters, so `check_options` has parsed them as they were typed.
     entities: ConfigEntities = click.get_current_context().meta[ENTITIES]
     _check_addresses(entities)

@@ -128,7 +128,7 @@ def _prompt(resources: EntityConfigs, edit: SettingsEdit, losses: Losses, *, is_
     consumers = _consumers(resources, losses) if confirmation.is_interactive() else []
     return Prompt(
         [*render.changes(edit), *losses.lines, *consumers],
-        "Restore these values?" if is_undo else "Change that?",
+        "Restore these values?" if is_undo else "Apply this change?",
         yes,
         is_required=losses.is_explicit and any(map(internal_topics.is_internal, losses.topics)),
     )
@@ -159,7 +159,7 @@ def _warn_of_unknown_settings(admin: Admin, names: Iterable[str]) -> None:
         if not advice and name in new_settings.OF_BROKERS and releases.is_before_4_4(admin):
             advice = new_settings.NEEDED_RELEASE
         if advice:
-            print_message(f"Brokers do not know the setting {name}: it does nothing. {advice}")
+            print_message(f"The brokers do not recognize the config {name}, so it has no effect. {advice}")
 
 
 def _suggest_name(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> str | None:

@@ -21,7 +21,7 @@ def describe(admin: Admin, entities: ConfigEntities, *, every: bool, only: Seque
     """Describe quotas or settings. `controllers` says whether the command is connected to controllers."""
     if entities.has_quotas:
         if only:
-            raise Usage("--only does not apply to quotas", "Leave it out.")
+            raise Usage("--only does not apply to quotas", "Omit --only.")
         return _describe_quotas(admin, entities)
     return _describe_settings(admin, entities, every=every, only=only, controllers=controllers)
 

@@ -44,7 +44,7 @@ FORMAT = (
     'Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group '
     "values which contain commas."
 )
-SAMPLE = "Write e.g. --add-config retention.ms=3600000,cleanup.policy=[compact,delete]"
+SAMPLE = "Example: --add-config retention.ms=3600000,cleanup.policy=[compact,delete]"
 _OUTSIDE_BRACKETS = r"(?=[^\]]*(?:\[|$))"
 
 
@@ -76,7 +76,7 @@ def parse_entities(typed: Sequence[tuple[str, str]]) -> ConfigEntities:
                 "--bootstrap-server or --bootstrap-controller argument"
             )
     if not types:
-        raise Setup("At least one entity type must be specified", "Name one: --topic orders, --broker 0, --user ann.")
+        raise Setup("At least one entity type must be specified", "Examples: --topic orders, --broker 0, --user ann.")
     if types[1:] and set(types) != {"users", "clients"}:
         raise Setup("Only 'users' and 'clients' entity types may be specified together")
     if short and (long or names):
@@ -198,7 +198,7 @@ def for_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterabl
             raise Setup(
                 "Only connection quota configs can be added for 'ips' using --bootstrap-server. Unexpected config "
                 f"names: {', '.join(unknown)}",
-                f"Known: {', '.join(IP_QUOTAS)}.",
+                f"Valid configs: {', '.join(IP_QUOTAS)}.",
             )
         return False
     only_users = entities.types == ("users",)
@@ -209,7 +209,7 @@ def for_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterabl
             raise Setup(
                 f"{allowed} can be {action} for '{'users' if only_users else 'clients'}' using --bootstrap-server. "
                 f"Unexpected config names: {','.join(unknown)}",
-                f"Known: {', '.join(valid_names)}.",
+                f"Valid configs: {', '.join(valid_names)}.",
             )
     passwords = [name for name in (*new, *deleted) if name in SCRAM]
     if passwords and "" in entities.names:
@@ -227,7 +227,10 @@ def for_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterabl
 def quotas(new: Mapping[str, str], deleted: Sequence[str], current: Mapping[str, float]) -> dict[str, float | None]:
     """The new quotas, None for those to delete. Raises Setup: a value is not a number, or a quota is not set."""
     if unset := [name for name in deleted if name not in current]:
-        raise Setup(f"Invalid config(s): {','.join(unset)}", "Only what is set can be deleted: see --describe.")
+        raise Setup(
+            f"Invalid config(s): {','.join(unset)}",
+            "Only configs that are set can be deleted. List them with --describe.",
+        )
     quotas: dict[str, float | None] = dict.fromkeys(deleted)
     for name, text in new.items():
         number = _parse_number(text)
@@ -250,7 +253,7 @@ def password(mechanism: str, text: str) -> Password:
     if not match:
         raise Setup(
             f"Invalid credential property {mechanism.replace('-', '_')}=***",
-            f"Write --add-config '{mechanism}=[iterations=8192,password=secret]'.",
+            f"Use --add-config '{mechanism}=[iterations=8192,password=secret]'.",
         )
     iterations = int(match[1] or -1)
     iterations = MIN_ITERATIONS if iterations == -1 else iterations

@@ -128,16 +128,16 @@ def losses(shorter: RetentionLimits, expired: int | None) -> tuple[str, ...]:
     lines = []
     if shorter.ms is not None:
         count = "" if expired is None else f": {expired} now"
-        lines.append(f"Brokers delete records that are older than {format_duration(shorter.ms / 1000)}{count}.")
+        lines.append(f"Brokers will delete records older than {format_duration(shorter.ms / 1000)}{count}.")
     if shorter.bytes is not None:
-        lines.append(f"Brokers delete the oldest records of partitions that are larger than {shorter.bytes} bytes.")
+        lines.append(f"Brokers will delete the oldest records of partitions larger than {shorter.bytes} bytes.")
     return tuple(lines)
 
 
 def compaction_loss(records: int | None) -> str:
     """The effect of compaction on topics with this number of records, if it is known."""
     count = "" if records is None else f": there are {records} now"
-    return f"Brokers delete all records but the last of each key, and those without a key{count}."
+    return f"Compaction will keep only the latest record for each key, and delete records without a key{count}."
 
 
 def edit_data(edit: SettingsEdit, *, changed: bool) -> dict[str, object]:

@@ -20,7 +20,7 @@ ConfigValue = str | float | None
 Values = Mapping[str, ConfigValue]
 ALTER = "alter"
 LOGGERS = "broker-loggers"
-JOURNAL = Journal("configs", "journal-configs", read_entry, missing="The journal has no change of settings")
+JOURNAL = Journal("configs", "journal-configs", read_entry, missing="The journal has no config change")
 
 
 def entities_of(entry: ChangeEntry) -> ConfigEntities:

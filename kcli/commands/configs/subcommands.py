@@ -49,7 +49,7 @@ def _data(change: ChangeEntry) -> dict[str, object]:
 
 
 history = change_history.history_command(
-    JOURNAL, "List the changes of settings that were made from here, with the values before and after.", _line, _data
+    JOURNAL, "List the config changes made from this machine, with the old and new values.", _line, _data
 )
 
 
@@ -57,15 +57,15 @@ history = change_history.history_command(
 @options.connection
 @options.output
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
-    """Restore the values before a change: by default before the last one, if it is still in effect."""
+    """Revert a config change, by default the most recent one if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "entity": [], "settings": []})
     if not change.former:
         entity = _entity_names(*entities_of(change))
         raise Failure(
-            f"The former password of {entity} is unknown: brokers do not report passwords",
-            "To undo an earlier change, name it: 'kcli configs history' lists them.",
+            f"The previous password of {entity} is unknown, because brokers do not report passwords",
+            "To undo an earlier change, specify its id from 'kcli configs history'.",
         )
     return alter.undo(admin, change, dry_run=dry_run, yes=yes)
 
@@ -77,13 +77,13 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 )
 @click.option("--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic to compare.")
 @click.option("--broker", metavar="ID", multiple=True, help="A broker to compare.")
-@click.option("--broker-defaults", is_flag=True, help="The defaults for all brokers.")
+@click.option("--broker-defaults", is_flag=True, help="The cluster-wide broker defaults.")
 @click.option("--group", metavar="GROUP", multiple=True, shell_complete=options.group_names, help="A group to compare.")
 @click.option(
     "--other-context",
     metavar="CONTEXT",
     shell_complete=contexts.complete_name,
-    help="Compare with the same entity of that cluster, or with the second one.",
+    help="Read the second entity from this context's cluster. By default, it has the same name as the first.",
 )
 @options.connection
 @options.output
@@ -95,7 +95,7 @@ def diff(
     group: tuple[str, ...],
     other_context: str | None,
 ) -> Report:
-    """Show the settings that differ between two topics, brokers or groups."""
+    """Show the configs that differ between two topics, brokers or groups."""
     entities = [
         *(("topics", name) for name in topic),
         *(("brokers", name) for name in broker),
@@ -103,7 +103,10 @@ def diff(
         *(("groups", name) for name in group),
     ]
     if len(entities) != 2 and not (other_context and len(entities) == 1):
-        raise Usage("Name two to compare, or one and --other-context", "E.g. kcli configs diff --topic a --topic b")
+        raise Usage(
+            "Specify two entities to compare, or one entity and --other-context",
+            "Example: kcli configs diff --topic a --topic b",
+        )
     plan.check_broker("brokers", broker)
     left, right = entities[0], entities[-1]
     with ExitStack() as stack:
@@ -127,7 +130,7 @@ def diff(
 @options.connection
 @options.output
 def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) -> Report:
-    """Give the topic TO the settings of the topic FROM, and delete its others. Throttles are not copied."""
+    """Replace the config overrides of topic TO with those of topic FROM. Throttles are not copied."""
     ids = {topic.name: topic.id for topic in admin.describe_topics([source, destination])}
     for topic in (source, destination):
         if topic not in ids:

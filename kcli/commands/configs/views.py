@@ -29,7 +29,7 @@ def configs(kind: str, configs_by_name: Mapping[str, Sequence[Setting]], *, ever
             title = f"{kind[:-1].capitalize()} {name}" if name else f"Default for all {kind}"
             sections.append([*labelled_lines("", title), "", *config_table(shown)])
         if is_named and (omitted := len(all_configs) - len(shown)):
-            sections.append([f"Use --all for the {omitted} configs that have their defaults."])
+            sections.append([f"Use --all to show {omitted} more configs with default values."])
     return "\n".join("\n".join(lines) + "\n" for lines in sections) or "No configs are set.\n"
 
 

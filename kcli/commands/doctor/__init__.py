@@ -49,9 +49,9 @@ class DoctorRequest(NamedTuple):
 def check_options(given: Given) -> None:
     for flag in ("yes", "dry-run"):
         if given.has(flag) and not given.has("fix"):
-            raise Usage(f"--{flag} goes with --fix")
+            raise Usage(f"--{flag} requires --fix")
     if given.has("fix") and (given.values("output") or ["text"])[-1] != "text":
-        raise Usage("--fix prints text only: leave out --output")
+        raise Usage("--fix prints only text and cannot be used with --output")
 
 
 def complete_check(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
@@ -66,25 +66,25 @@ def complete_check(ctx: click.Context, param: click.Parameter, incomplete: str) 
     metavar="CHECK",
     multiple=True,
     shell_complete=complete_check,
-    help="Leave out this check; can be repeated.",
+    help="Skip this check; repeatable.",
 )
-@click.option("--list", "listing", is_flag=True, help="List all checks; connects to no cluster.")
+@click.option("--list", "listing", is_flag=True, help="List all checks without connecting to a cluster.")
 @click.option(
     "--interval",
     type=click.IntRange(1),
     metavar="SECONDS",
-    help="Check twice, this long apart: finds groups that make no progress; after an hour also disks that fill.",
+    help="Check twice, this many seconds apart, to detect stalled consumer groups and (from 3600) growing disk usage.",
 )
-@click.option("--fix", is_flag=True, help="Run the commands that fix problems; shows each one, and asks.")
+@click.option("--fix", is_flag=True, help="Run the safe fixes, with a confirmation prompt for each.")
 @options.dry_run
 @options.yes
 @options.connection(opened=False)
 @options.output
 @options.gathered(request=DoctorRequest)
 def command(connection: Connection, request: DoctorRequest) -> Report:
-    """Find problems in a cluster, and show the commands that fix them; the most serious problem first.
+    """Run health checks on a cluster, and list the problems by severity with the commands that fix them.
 
-    Runs all checks but 'unused', unless you name some. Changes nothing without --fix.
+    By default, runs every check except 'unused'. Changes nothing without --fix.
     """
     _check_names((*request.checks, *request.skip))
     requested = request.checks or (plan.CHECKS if request.listing else plan.DEFAULT_CHECKS)
@@ -132,4 +132,4 @@ def _check_names(names: Sequence[str]) -> None:
     for name in names:
         if name not in plan.CHECKS:
             advice = spelling.did_you_mean(name, plan.CHECKS) or "See: kcli doctor --list"
-            raise Usage(f"There is no check '{name}'.", advice)
+            raise Usage(f"Unknown check '{name}'.", advice)

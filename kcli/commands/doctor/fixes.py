@@ -16,7 +16,7 @@ from kcli.printing import print_message, print_result, terminal_columns
 def require_terminal() -> None:
     """Check that there is a terminal at which the user can be asked. Raises Usage."""
     if not sys.stdin.isatty():
-        raise Usage("--fix asks before it runs a command, but there is no terminal.", "Add --yes, or leave out --fix.")
+        raise Usage("--fix needs confirmation for each command, but there is no terminal.", "Add --yes, or omit --fix.")
 
 
 def run_fixes(findings: Sequence[Finding], cluster_options: Sequence[str], *, yes: bool) -> list[bool]:
@@ -42,5 +42,5 @@ def _run(words: Sequence[str]) -> bool:
         print_message(suggestions.failure_text(failure))
         return False
     if exit_code not in (None, SUCCESS):
-        print_message(f"The command ended with exit code {exit_code}.")
+        print_message(f"The command exited with code {exit_code}.")
     return exit_code in (None, SUCCESS)

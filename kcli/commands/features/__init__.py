@@ -59,18 +59,18 @@ class _Tools(argparse4j.ToolGroup):
 @click.group(cls=_Tools, examples=EXAMPLES)
 @argparse4j.connection_of_group
 def command() -> None:
-    """Describe and change the features of a cluster: functions that all nodes support, enabled by levels.
+    """Describe, upgrade or downgrade the feature levels of a cluster, such as metadata.version.
 
-    The options of the connection may be given before or after the sub-command.
+    Connection options can come before or after the subcommand.
     """
 
 
 @command.command(examples="kcli features describe")
-@click.option("--node-id", type=options.INT, metavar="ID", help="Query this node. Default: any.")
+@click.option("--node-id", type=options.INT, metavar="ID", help="The node to query. Default: any node.")
 @argparse4j.connection
 @options.output
 def describe(admin: Admin, controllers: bool, node_id: int | None) -> Report:
-    """Show the supported levels of features, and the enabled ones."""
+    """Show the supported and finalized level of each feature."""
     features = admin.describe_features(node_id)
     return Report(render.description(features, _level_name), render.description_data(features, _level_name))
 
@@ -94,10 +94,10 @@ class LevelOptions(NamedTuple):
 
 # The options that upgrade and downgrade share.
 _levels = options.together(
-    click.option("--feature", metavar="NAME=LEVEL", multiple=True, help="The level of a feature; repeatable."),
-    click.option("--metadata", metavar="X.Y[-IVn]", help="The level of metadata.version. Deprecated."),
+    click.option("--feature", metavar="NAME=LEVEL", multiple=True, help="A feature and its target level; repeatable."),
+    click.option("--metadata", metavar="X.Y[-IVn]", help="The target metadata.version. Deprecated."),
     click.option(
-        "--release-version", metavar="X.Y[-IVn]", help="All features, with the levels of a new cluster of this release."
+        "--release-version", metavar="X.Y[-IVn]", help="Set all features to the default levels of this release."
     ),
     options.dry_run,
 )
@@ -109,25 +109,25 @@ _levels = options.together(
 @options.output
 @options.gathered(levels=LevelOptions)
 def upgrade(admin: Admin, controllers: bool, levels: LevelOptions, dry_run: bool) -> Report:
-    """Enable features, or raise their levels."""
+    """Enable features or upgrade their levels."""
     return _change(admin, "upgrade", "upgrade", _requested_levels("upgrade", levels), dry_run=dry_run)
 
 
 @command.command(examples="kcli features downgrade --feature transaction.version=1")
 @_levels
-@click.option("--unsafe", is_flag=True, help="Allow this even if metadata may be lost.")
+@click.option("--unsafe", is_flag=True, help="Proceed even if metadata may be lost.")
 @argparse4j.connection
 @options.output
 @options.gathered(levels=LevelOptions)
 def downgrade(admin: Admin, controllers: bool, levels: LevelOptions, dry_run: bool, unsafe: bool) -> Report:
-    """Lower the levels of features."""
+    """Downgrade feature levels."""
     mode = "unsafe" if unsafe else "downgrade"
     return _change(admin, "downgrade", mode, _requested_levels("downgrade", levels), dry_run=dry_run)
 
 
 @command.command(examples="kcli features disable --feature share.version")
 @click.option("--feature", metavar="NAME", multiple=True, help="The feature; repeatable.")
-@click.option("--unsafe", is_flag=True, help="Allow this even if metadata may be lost.")
+@click.option("--unsafe", is_flag=True, help="Proceed even if metadata may be lost.")
 @options.dry_run
 @argparse4j.connection
 @options.output
@@ -177,7 +177,7 @@ def _needed_release(levels: Mapping[str, int], features: Sequence[Feature]) -> s
     highest = {feature.name: feature.highest for feature in features}
     releases = [first_release(name, level) for name, level in levels.items() if level > highest.get(name, 0)]
     release = max(filter(None, releases), default=None)
-    return release and f"Apache Kafka {release} or newer is needed on all nodes for this."
+    return release and f"This requires Apache Kafka {release} or later on all nodes."
 
 
 def _line(change: ChangeEntry) -> str:
@@ -185,7 +185,7 @@ def _line(change: ChangeEntry) -> str:
 
 
 history = change_history.history_command(
-    JOURNAL, "List the changes of features that were made from here.", _line, abbreviations=True
+    JOURNAL, "List the feature changes made from this machine.", _line, abbreviations=True
 )
 
 
@@ -193,7 +193,7 @@ history = change_history.history_command(
 @argparse4j.connection
 @options.output
 def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes: bool) -> Report:
-    """Restore the levels before a change: by default before the last one, if it is still in effect."""
+    """Revert a feature change, by default the most recent one if it is still in effect."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"steps": []})
@@ -219,10 +219,10 @@ command.add_command(undo)
 
 
 @command.command("version-mapping", examples="kcli features version-mapping --release-version 4.0")
-@click.option("--release-version", metavar="X.Y[-IVn]", help="Default: the latest, 4.4-IV2.")
+@click.option("--release-version", metavar="X.Y[-IVn]", help="The release to look up. Default: the latest, 4.4-IV2.")
 @options.output
 def version_mapping(release_version: str | None) -> Report:
-    """Show the levels of the features in a new cluster of a release. This needs no broker."""
+    """Show the default feature levels of a release. Works offline."""
     from kcli.server_files import features
 
     levels = features.release_levels(release_version)
@@ -230,10 +230,12 @@ def version_mapping(release_version: str | None) -> Report:
 
 
 @command.command("feature-dependencies", examples="kcli features feature-dependencies --feature transaction.version=2")
-@click.option("--feature", metavar="NAME=LEVEL", multiple=True, required=True, help="A level of a feature; repeatable.")
+@click.option(
+    "--feature", metavar="NAME=LEVEL", multiple=True, required=True, help="A feature and its level; repeatable."
+)
 @options.output
 def feature_dependencies(feature: Sequence[str]) -> Report:
-    """Show which other features a level needs. This needs no broker."""
+    """Show the features that a feature level depends on. Works offline."""
     from kcli.server_files import features
 
     text, data, failures = "", list[object](), tuple[str, ...]()

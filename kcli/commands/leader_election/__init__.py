@@ -76,30 +76,32 @@ def check_options(given: Given) -> None:
 @click.option(
     "--election-type",
     type=click.Choice([plan.PREFERRED, plan.UNCLEAN], case_sensitive=False),
-    help="preferred: the first replica of each partition, if it is in sync. unclean: for partitions without a leader, "
-    "any live replica, even if records are lost.",
+    help=(
+        "preferred: elect the first replica if it is in sync. unclean: elect any live replica of a leaderless "
+        "partition, which can lose data."
+    ),
 )
 @click.option("--all-topic-partitions", is_flag=True, help="All partitions that need an election.")
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic of --partition.")
-@click.option("--partition", type=options.INT, metavar="N", help="One partition of --topic.")
+@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic; requires --partition.")
+@click.option("--partition", type=options.INT, metavar="N", help="The partition; requires --topic.")
 @click.option(
     "--path-to-json-file",
     metavar="FILE",
-    help='The partitions as JSON: {"partitions": [{"topic": "orders", "partition": 0}]}',
+    help='A JSON file that lists the partitions: {"partitions": [{"topic": "orders", "partition": 0}]}',
 )
 @options.dry_run
 @click.option(
     "--batch-size",
     type=click.IntRange(1),
     metavar="N",
-    help="Elect so many leaders at a time, and only where an election is possible.",
+    help="Elect N leaders at a time, and skip partitions whose election would fail.",
 )
 @click.option(
     "--batch-pause-ms",
     type=click.IntRange(0),
     default=PAUSE_MS,
     metavar="MS",
-    help=f"The pause between two batches. Default: {PAUSE_MS}.",
+    help=f"The pause between batches. Default: {PAUSE_MS}.",
 )
 @options.yes
 @options.connection(defaults=TIMEOUTS, old_config="admin.config")
@@ -114,7 +116,7 @@ def command(
     batch_pause_ms: int,
     yes: bool,
 ) -> Report:
-    """Elect leaders: the preferred ones, or any available ones."""
+    """Run a preferred or unclean leader election."""
     keys = _requested_partitions(partitions)
     must_ask = election_type == plan.UNCLEAN and not (yes or dry_run) and prompts.can_prompt()
     if not (dry_run or must_ask or batch_size):

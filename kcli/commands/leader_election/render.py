@@ -9,7 +9,7 @@ from kcli.text.java import partition_order
 from kcli.text.units import count_with_s
 from kcli_protocol.errors import ErrorCode
 
-UNCLEAN = "Records that these replicas lack are lost for good; the offline replicas may have them."
+UNCLEAN = "Records that these replicas do not have are lost permanently, even if the offline replicas have them."
 Answers = Mapping[TopicPartition, Refused | None]
 
 
@@ -57,7 +57,7 @@ def preview(election_type: str, preview: ElectionPreview) -> str:
 
 def skipped(preview: ElectionPreview) -> list[str]:
     """The partitions that are left out, with the reasons, a line each."""
-    return [f"{row.topic}-{row.partition} is left out: {row.why}" for row in preview.skipped]
+    return [f"Skipping {row.topic}-{row.partition}: {row.why}" for row in preview.skipped]
 
 
 def data(election_type: str, answers: Answers, preview: ElectionPreview | None, *, dry_run: bool) -> object:

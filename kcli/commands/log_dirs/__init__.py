@@ -39,7 +39,7 @@ class _Tool(options.Tool):
 
 
 @click.command(cls=_Tool, check=check_options, examples=EXAMPLES)
-@click.option("--describe", is_flag=True, help="Describe every partition, as Kafka does: in one line of JSON.")
+@click.option("--describe", is_flag=True, help="Describe every replica on one line of JSON, like Kafka's tool.")
 @click.option(
     "--topic-list",
     metavar="TOPIC,...",
@@ -50,9 +50,9 @@ class _Tool(options.Tool):
 @options.connection(defaults=CLIENT_ID)
 @options.output
 def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: str | None) -> Report:
-    """Show what the log directories of the brokers contain.
+    """Show the disk usage of the brokers' log directories.
 
-    Without --describe: tables of topics and of directories, by size.
+    Without --describe, prints tables of topics and log directories, sorted by size.
     """
     brokers = plan.brokers(broker_list or "", [broker.id for broker in admin.describe_cluster().brokers])
     if describe:
@@ -62,7 +62,7 @@ def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: s
         raise next(iter(unreachable.values()))
     directories = plan.with_topics(directories, plan.split(topic_list or ""))
     text = render.description(directories) if describe else render.tables(plan.by_topic(directories), directories)
-    failures = tuple(f"Broker {id_} is not in these numbers: {reason.message}" for id_, reason in unreachable.items())
+    failures = tuple(f"Broker {id_} is not included: {reason.message}" for id_, reason in unreachable.items())
     return Report(text, render.data(directories, unreachable), failures)
 
 

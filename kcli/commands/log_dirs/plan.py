@@ -20,7 +20,7 @@ def brokers(text: str, existing: Collection[int]) -> tuple[int, ...]:
     requested = []
     for item in split(text):
         if not re.fullmatch(r"[+-]?[0-9]{1,40}", item) or abs(int(item)) > MAX_ID:
-            raise Failure(f'For input string: "{item}"', "--broker-list takes ids of brokers: 0,1,2")
+            raise Failure(f'For input string: "{item}"', "--broker-list expects broker ids, such as 0,1,2")
         requested.append(int(item))
     if missing := sorted({*requested}.difference(existing)):
         raise Failure(

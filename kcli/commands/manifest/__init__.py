@@ -18,9 +18,9 @@ EXAMPLES = """
 
 @click.group(cls=options.ToolGroup, examples=EXAMPLES)
 def command() -> None:
-    """Keep the topics, ACLs, users and quotas of a cluster in a file.
+    """Manage a cluster's topics, ACLs, users and quotas declaratively, in YAML files.
 
-    Only apply and undo change the cluster. They show their plan and ask first, and apply deletes nothing without
+    Only apply and undo change the cluster. Both show a plan and ask for confirmation, and apply deletes nothing without
     --prune.
     """
 

@@ -28,7 +28,7 @@ paths_argument = click.argument("paths", metavar="FILE...", nargs=-1, required=T
 @paths_argument
 @options.output
 def check(paths: tuple[str, ...]) -> Report:
-    """Check files and their rules, without a cluster. Passwords need not be available."""
+    """Validate manifests and their rules offline. Passwords are not required."""
     manifest = files.read(paths)
     is_valid = all(problem.severity == Severity.WARNING for problem in manifest.problems)
     problems = [
@@ -45,7 +45,7 @@ def check(paths: tuple[str, ...]) -> Report:
 @options.connection(opened=False)
 @options.output
 def diff(connection: Connection, paths: tuple[str, ...]) -> Report:
-    """Show how the cluster differs from the files; it only reads. Exit code 0: equal, 2: different, 1: an error."""
+    """Compare the cluster with the manifests. Exits with 0 if they match, 2 if they differ, and 1 on error."""
     manifest = files.load(paths, Severity.ERROR)
     with options.open_admin(connection) as admin:
         target = applying.target_of(admin, connection)
@@ -61,8 +61,8 @@ def diff(connection: Connection, paths: tuple[str, ...]) -> Report:
 @paths_argument
 @options.dry_run
 @options.yes
-@click.option("--prune", is_flag=True, help="Also delete what lies inside `manages` and is not in the files.")
-@click.option("--set-passwords", is_flag=True, help="Also set the passwords of users that have one already.")
+@click.option("--prune", is_flag=True, help="Also delete resources that match `manages` but are not in the files.")
+@click.option("--set-passwords", is_flag=True, help="Also overwrite existing passwords.")
 @with_pace_options
 @options.connection(opened=False)
 @options.output
@@ -75,17 +75,17 @@ def apply(
     prune: bool,
     set_passwords: bool,
 ) -> Report:
-    """Show what has to change, ask, and change it. After an interruption the same command continues.
+    """Show the plan, and apply it after confirmation. Repeat the command to resume after an interruption.
 
-    Later files override earlier ones; a folder stands for the YAML files in it. Nothing is deleted without --prune.
-    --throttle and the options after it are for topics whose number of replicas changes.
+    Later files override earlier ones. For a directory, all YAML and JSON files in it are read. Nothing is deleted
+    without --prune. --throttle and the other reassignment options apply to replication factor changes.
     """
     manifest = files.load(paths)
     mode = Mode(dry_run=dry_run, yes=yes, prune=prune, set_passwords=set_passwords, moves=apply_options)
     if mode.prune and not manifest.scope:
-        advice = 'Name what the files are responsible for: manages: {topics: ["orders.*"], users: [billing]}'
+        advice = 'Declare the scope of the files, for example: manages: {topics: ["orders.*"], users: [billing]}'
         advice = manifest.gaps[0].message if manifest.gaps else advice
-        raise Setup("A manifest without `manages` can never prune", advice)
+        raise Setup("--prune requires a manifest with `manages`", advice)
     with options.open_admin(connection) as admin:
         target = applying.target_of(admin, connection)
         return applying.carry_out(target, applying.prepare(target, manifest, paths, mode), mode)

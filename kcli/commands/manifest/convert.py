@@ -37,19 +37,19 @@ EXAMPLES = """
 @paths_argument
 @options.output
 def import_(tool: str, paths: tuple[str, ...]) -> Report:
-    """Print the files of another tool as a manifest, and list the parts that it has no place for.
+    """Convert another tool's files to a manifest, and list what cannot be converted.
 
-    The manifest has no `manages`: add that when diff shows what you expect.
+    The result has no `manages` section. Add one once diff shows what you expect.
     """
     conversion = Conversion(catalog())
     CONVERTERS[tool](conversion, [conversion.source(document) for document in _documents(tool, paths)])
     left_out = conversion.left_out()
     if not conversion.state:
-        lines = [f"Nothing here is a topic, an ACL, a user or a quota of {tool}", *problems(left_out)]
-        raise Setup("\n".join(lines), "Is it the right tool?")
+        lines = [f"Found no topics, ACLs, users or quotas in {tool} format", *problems(left_out)]
+        raise Setup("\n".join(lines), "Check that you specified the right tool.")
     document = document_of(conversion.state, None, catalog().releases)
     comments = [f"Converted from {tool}.", *(f"Not converted: {line}" for row in left_out for line in problems([row]))]
-    advice = "\n  ".join(["Not converted; the manifest lists it, too:", *problems(left_out)]) if left_out else None
+    advice = "\n  ".join(["Not converted (also listed in the manifest):", *problems(left_out)]) if left_out else None
     return Report(render.yaml_text(document, comments), document, advice=advice)
 
 

@@ -52,7 +52,9 @@ SCOPE_COMMENT = "What `manages` matches and this file lacks is extra: `kcli mani
 def check_options(given: options.Given) -> None:
     for name in ("topic", "user", "group", "with-brokers"):
         if given.has("update") and given.has(name):
-            raise Usage(f"--{name} cannot be combined with --update", "The file's `manages` says what belongs in it.")
+            raise Usage(
+                f"--{name} cannot be combined with --update", "The file's `manages` section determines its contents."
+            )
 
 
 @click.command(cls=options.Tool, check=check_options, examples=EXAMPLES)
@@ -62,19 +64,25 @@ def check_options(given: options.Given) -> None:
     multiple=True,
     metavar="PATTERN",
     shell_complete=options.topic_names,
-    help="Only these topics; * stands for any text.",
+    help="Export only these topics; * matches any characters.",
 )
-@click.option("--user", "users", multiple=True, metavar="PATTERN", help="Only ACLs, passwords, quotas of these users.")
+@click.option(
+    "--user",
+    "users",
+    multiple=True,
+    metavar="PATTERN",
+    help="Export only the ACLs, credentials and quotas of these users.",
+)
 @click.option(
     "--group",
     "groups",
     multiple=True,
     metavar="PATTERN",
     shell_complete=options.group_names,
-    help="Only the settings of these groups.",
+    help="Export only the configs of these groups.",
 )
-@click.option("--with-brokers", is_flag=True, help="Also the dynamic settings of brokers, and feature levels.")
-@click.option("--update", metavar="FILE", help="Change this manifest to what the cluster has; its comments stay.")
+@click.option("--with-brokers", is_flag=True, help="Also export dynamic broker configs and feature levels.")
+@click.option("--update", metavar="FILE", help="Update this manifest to match the cluster, preserving its comments.")
 @options.connection
 @options.output
 def export(
@@ -85,7 +93,7 @@ def export(
     with_brokers: bool,
     update: str | None,
 ) -> Report:
-    """Print the topics, ACLs, users, quotas and settings of groups as a manifest. Applying it changes nothing."""
+    """Print the cluster's topics, ACLs, users, quotas and group configs as a manifest."""
     if update is not None:
         return _update(admin, update)
     users = tuple(pattern.removeprefix(names.USER_TYPE) for pattern in users)
@@ -105,21 +113,21 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
     try:
         state, omitted = read_state_and_omissions(admin, named, scope)
     except Refused as refused:
-        refused.advice = "--explain says which ACL is missing; --topic, --user and --group export only a part."
+        refused.advice = "--explain shows the missing ACL. Use --topic, --user or --group for a partial export."
         raise
     state = {key: fields for key, fields in state.items() if key in named or kinds.is_managed(scope, key)}
-    notes = [f"Left out: {line}." for line in omitted]
+    notes = [f"Not exported: {line}." for line in omitted]
     topics = {name: fields for (section, name), fields in state.items() if section == TOPICS}
     if any(fields[REPLICAS] == UNKNOWN_REPLICAS for fields in topics.values()):
-        notes.append("Left out: the replicas of topics, which this cluster does not report.")
+        notes.append("Not exported: replication factors, which this cluster does not report.")
     elif uneven := [name for name, fields in topics.items() if RANGE in fields[REPLICAS]]:
-        notes.append(f"Left out: the replicas of {few_of(uneven)}, whose number differs between partitions.")
+        notes.append(f"Not exported: the replication factor of {few_of(uneven)}, which differs between partitions.")
     if TOPICS in scope and not topics:
-        notes.append("No topics were found. Brokers hide those that a user may not describe.")
+        notes.append("No topics were found. Brokers hide topics that you are not authorized to describe.")
     patterns = [text for text in scope.get(TOPICS, ()) if not text.startswith("!") and text not in EVERYTHING]
     notes += [f"No topic matches {text}." for text in patterns if not any(map(names.matcher((text,)), topics))]
     if patterns and (missed := _matched_only_as_expression(patterns, [topic.name for topic in admin.list_topics()])):
-        notes.append(f"Left out: {few_of(missed)}. Patterns are no regular expressions: * is any text, a dot is a dot.")
+        notes.append(f"Not exported: {few_of(missed)}. Patterns are not regexes: * is the only wildcard.")
     return state, notes
 
 
@@ -136,7 +144,7 @@ def _matched_only_as_expression(patterns: Sequence[str], topics: Sequence[str]) 
 
 def _update(admin: Admin, path: str) -> Report:
     if not os.path.isfile(path):
-        raise Setup(f"{path} is not a file", "--update changes one existing file.")
+        raise Setup(f"{path} is not a file", "--update requires a single existing file.")
     text, encoding = yaml_nodes.read_text(path)
     manifest = files.load([path], Severity.ERROR)
     diff.check_cluster(manifest, admin.cluster_id())
@@ -152,12 +160,12 @@ def _update(admin: Admin, path: str) -> Report:
             text = yaml_edits.apply_values(text, document, path)
         except Failure:
             # Its message has the whole document, with any passwords in it.
-            advice = "Values that are shared by anchors cannot be changed; 'kcli manifest diff' shows what differs."
-            raise Failure(f"{path} is written in a way that kcli cannot change", advice) from None
+            advice = "Values shared through YAML anchors cannot be updated. 'kcli manifest diff' shows the differences."
+            raise Failure(f"{path} uses YAML syntax that kcli cannot update", advice) from None
         try:
             with atomic_writes.lock_folder(os.path.dirname(os.path.abspath(path))):
                 atomic_writes.replace_file(path, text, encoding)
         except OSError as error:
-            raise Failure(f"Cannot write {path}: {error.strerror}", "It is as it was.") from error
+            raise Failure(f"Cannot write {path}: {error.strerror}", "The file is unchanged.") from error
     data = {"action": "update", "file": path, "changed": is_changed, "notes": update.notes}
     return Report(f"{path} {'has been updated' if is_changed else 'is unchanged'}.\n", data, tuple(update.notes))

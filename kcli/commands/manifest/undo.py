@@ -49,7 +49,7 @@ def _data(run: Run) -> dict[str, object]:
 
 history = change_history.history_command(
     JOURNAL,
-    "List the runs of apply and undo that were made from here.",
+    "List the apply and undo runs made from this machine.",
     _line,
     _data,
     summary_of=_summary,
@@ -58,16 +58,18 @@ history = change_history.history_command(
 
 
 @change_history.undo_command(JOURNAL, more_examples="kcli manifest undo --prune")
-@click.option("--prune", is_flag=True, help="Also delete topics that the run created and that have records now.")
+@click.option(
+    "--prune", is_flag=True, help="Also delete topics that the run created, even if they now contain records."
+)
 @with_pace_options
 @options.connection(opened=False)
 @options.output
 def undo(
     connection: Connection, entry: str | None, apply_options: ApplyOptions, dry_run: bool, yes: bool, prune: bool
 ) -> Report:
-    """Restore what the last run has changed, or the one with this id; and say what cannot be restored.
+    """Revert the most recent run, or the run with the given id, and report what cannot be restored.
 
-    What others have changed since stays as it is.
+    Values that somebody else has changed since are not reverted.
     """
     mode = Mode(dry_run=dry_run, yes=yes, prune=prune, moves=apply_options)
     with options.open_admin(connection) as admin:
@@ -99,7 +101,7 @@ def _plan(target: Target, run: Run, mode: Mode) -> Plan:
     plan = plan_undo(run.record, read_state(target.admin, run.record))
     if moving := _still_moving(target.admin, run):
         plan = plan._replace(
-            refusals=(f"The replicas of {few_of(moving)} are still moving. Wait until that has ended.",)
+            refusals=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)
         )
     plan = preview.with_effects(target.admin, plan, target.login.principal)
     return without_losses(plan, run.id, prune=mode.prune)

@@ -26,20 +26,20 @@ NO_CONFIG = "You must supply the configuration file of the controller you are ad
 @click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES)
 @argparse4j.connection_of_group
 def command() -> None:
-    """Describe the quorum of controllers, and change its voters.
+    """Describe the KRaft controller quorum, and add or remove controllers.
 
-    The options of the connection may be given before or after the sub-command.
+    Connection options can come before or after the subcommand.
     """
 
 
 @command.command(examples="kcli metadata-quorum describe --status")
-@click.option("--status", is_flag=True, help="A summary: leader, epoch, high watermark, lag, voters.")
-@click.option("--replication", is_flag=True, help="The offset and lag of each replica of the metadata log.")
-@click.option("--human-readable", is_flag=True, help="With --replication: show how long ago instead of timestamps.")
+@click.option("--status", is_flag=True, help="Show a summary: leader, epoch, high watermark, lag and voters.")
+@click.option("--replication", is_flag=True, help="Show the offset and lag of each replica of the metadata log.")
+@click.option("--human-readable", is_flag=True, help="With --replication: show relative times instead of timestamps.")
 @argparse4j.connection
 @options.output
 def describe(admin: Admin, controllers: bool, status: bool, replication: bool, human_readable: bool) -> Report:
-    """Show the members of the quorum, its leader, and the lag of the others."""
+    """Show the quorum's leader, its members and their replication lag."""
     plan.check_describe(status=status, replication=replication, human_readable=human_readable)
     quorum = admin.describe_quorum()
     leader = plan.leader(quorum)
@@ -66,9 +66,9 @@ def describe(admin: Admin, controllers: bool, status: bool, replication: bool, h
 @argparse4j.connection
 @options.output
 def add_controller(admin: Admin, controllers: bool, dry_run: bool) -> Report:
-    """Make a controller a voter. --command-config is its server.properties.
+    """Add a controller to the quorum as a voter. Pass its server.properties as --command-config.
 
-    The controller has to be running. It becomes a voter when it has caught up with the leader.
+    The controller must be running. It becomes a voter once it has caught up with the leader.
     """
     command_config = argparse4j.command_config()
     if command_config is None:
@@ -86,15 +86,15 @@ def add_controller(admin: Admin, controllers: bool, dry_run: bool) -> Report:
     examples="kcli metadata-quorum remove-controller --controller-id 2 --controller-directory-id UUID --dry-run",
 )
 @click.option("--controller-id", "-i", type=options.INT, metavar="N", required=True, help="The controller's node id.")
-@click.option("--controller-directory-id", "-d", metavar="UUID", required=True, help="The id of its directory.")
+@click.option("--controller-directory-id", "-d", metavar="UUID", required=True, help="The controller's directory id.")
 @options.dry_run
-@click.option("--unregister", is_flag=True, help="Then unregister it: for a controller that will not come back.")
+@click.option("--unregister", is_flag=True, help="Also unregister the controller, if it will not come back.")
 @argparse4j.connection
 @options.output
 def remove_controller(
     admin: Admin, controllers: bool, controller_id: int, controller_directory_id: str, dry_run: bool, unregister: bool
 ) -> Report:
-    """Turn a voter into an observer."""
+    """Remove a controller from the voters. It becomes an observer."""
     from kcli.server_files import id_trouble
 
     if controller_id < 0:

@@ -17,7 +17,7 @@ ADVICE = {  # by error code
     "INVALID_REQUEST": SEE_VOTERS,
     "VOTER_NOT_FOUND": SEE_VOTERS,
     "REQUEST_TIMED_OUT": "Check that the controller is running and can reach the others, and try again.",
-    "UNSUPPORTED_VERSION": "Its voters are those of controller.quorum.voters until kraft.version is raised to 1.",
+    "UNSUPPORTED_VERSION": "The voters are fixed by controller.quorum.voters until kraft.version is upgraded to 1.",
 }
 VALID = "Is this a valid controller configuration file?"
 
@@ -52,7 +52,7 @@ def leader(quorum: Quorum) -> QuorumReplica:
     for voter in quorum.voters:
         if voter.id == quorum.leader:
             return voter
-    raise Failure("The quorum has no leader now.", "Its controllers may be choosing one: try again.")
+    raise Failure("The quorum currently has no leader.", "An election may be in progress. Try again.")
 
 
 def max_lag(quorum: Quorum) -> Lag:

@@ -32,10 +32,10 @@ EXAMPLES = """
     kcli reassign rollback
 """
 ACTIONS = {
-    "generate": "Propose new replicas for partitions; change nothing.",
-    "execute": "Start to move partitions according to a plan.",
-    "verify": "Show how far a plan has progressed; when it is done, clear the throttles.",
-    "cancel": "Cancel the reassignments of a plan that are still in progress.",
+    "generate": "Propose a reassignment plan without executing it.",
+    "execute": "Start the reassignments in a plan.",
+    "verify": "Show the status of a plan, and clear the throttles once it is complete.",
+    "cancel": "Cancel a plan's reassignments that are still in progress.",
     "list": "List the reassignments in progress.",
 }
 REQUIRED = {"execute": "reassignment-json-file", "verify": "reassignment-json-file", "cancel": "reassignment-json-file"}
@@ -89,7 +89,7 @@ def check_options(given: Given) -> None:
         if name != action and name not in ALWAYS and name not in PERMITTED[action]:
             raise Usage(f'Option "[{name}]" can\'t be used with action "[{action}]"')
     if action == "verify" and given.has("timeout") and not given.has("wait"):
-        raise Usage('Option "[timeout]" can\'t be used with action "[verify]"', "It goes with --verify --wait.")
+        raise Usage('Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait.")
 
 
 @click.command(
@@ -101,33 +101,49 @@ def check_options(given: Given) -> None:
     examples=EXAMPLES,
     purpose="This tool helps to move topic partitions between replicas.",
 )
-@click.option("--reassignment-json-file", metavar="FILE", help="The plan: a proposal of --generate, or your own.")
+@click.option(
+    "--reassignment-json-file", metavar="FILE", help="The reassignment plan, from --generate or written by hand."
+)
 @click.option(
     "--topics-to-move-json-file",
     metavar="FILE",
-    help='The topics of --generate: {"version": 1, "topics": [{"topic": "orders"}]}. Default: all but internal ones.',
+    help='Topics for --generate: {"version": 1, "topics": [{"topic": "orders"}]}. Default: all non-internal topics.',
 )
-@click.option("--broker-list", metavar="0,1,2", help="The brokers for --generate. Default: all live ones.")
-@click.option("--disable-rack-aware", is_flag=True, help="Let --generate ignore racks.")
-@click.option("--seed", type=options.LONG, metavar="N", help="The same number makes --generate propose the same plan.")
-@click.option("--plan-file", metavar="FILE", help="Let --generate also write its proposal, with the cluster's id.")
-@click.option("--additional", is_flag=True, help="Also while reassignments are in progress; can change the throttle.")
-@click.option("--throttle", default="-1", metavar="BYTES/S", help="Limit for copying: 5000000, 50MB, 1GiB/s.")
+@click.option("--broker-list", metavar="0,1,2", help="The target brokers for --generate. Default: all live brokers.")
+@click.option("--disable-rack-aware", is_flag=True, help="With --generate: ignore racks.")
+@click.option(
+    "--seed", type=options.LONG, metavar="N", help="With --generate: the random seed, for a reproducible plan."
+)
+@click.option("--plan-file", metavar="FILE", help="With --generate: also save the proposal, with the cluster id.")
+@click.option(
+    "--additional",
+    is_flag=True,
+    help="Execute even if reassignments are in progress. Can be used to change the throttle.",
+)
+@click.option(
+    "--throttle", default="-1", metavar="BYTES/S", help="Replication throttle, such as 5000000, 50MB or 1GiB/s."
+)
 @click.option(
     "--replica-alter-log-dirs-throttle",
     default="-1",
     metavar="BYTES/S",
-    help="Limit for copying between the log directories of a broker.",
+    help="Throttle for moves between the log directories of a broker.",
 )
-@click.option("--preserve-throttles", is_flag=True, help="Let --verify and --cancel keep the throttles.")
-@click.option("--disallow-replication-factor-change", is_flag=True, help="Refuse to change a replication factor.")
-@click.option("--force", is_flag=True, help="Also if the plan is for another cluster, or outdated.")
-@click.option("--strict", is_flag=True, help="Exit code of --verify: 0 done, 1 failed, 2 in progress.")
-@click.option("--wait", is_flag=True, help="Let --verify wait until nothing of the plan is in progress.")
+@click.option("--preserve-throttles", is_flag=True, help="With --verify or --cancel: do not clear the throttles.")
+@click.option(
+    "--disallow-replication-factor-change",
+    is_flag=True,
+    help="Reject reassignments that change the replication factor.",
+)
+@click.option("--force", is_flag=True, help="Proceed even if the plan is outdated or for another cluster.")
+@click.option("--strict", is_flag=True, help="With --verify: exit with 0 if complete, 1 if failed, 2 if in progress.")
+@click.option("--wait", is_flag=True, help="With --verify: wait until no reassignment in the plan is in progress.")
 @click.option(
     "--timeout",
     metavar="MS",
-    help=f"How long log directory moves may take to start (default {TIMEOUT_MS}), or --wait waits (no limit).",
+    help=(
+        f"How long to wait for log directory moves to start (default: {TIMEOUT_MS}), or for --wait (default: no limit)."
+    ),
 )
 @options.dry_run
 @options.connection(controllers=True)
@@ -135,7 +151,7 @@ def check_options(given: Given) -> None:
 @with_kafka_errors
 @options.gathered(request=ReassignRequest)
 def command(admin: Admin, action: str, controllers: bool, request: ReassignRequest) -> Report:
-    """Move partitions between brokers, and replicas between log directories."""
+    """Reassign partition replicas between brokers and log directories."""
     if action == "generate":
         return generate(
             admin,
@@ -177,4 +193,4 @@ def _parse_timeout(text: str | None) -> int | None:
     try:
         return None if text is None else options.LONG(text)
     except ValueError as error:
-        raise Failure(f"Cannot parse argument '{text}' of option timeout", "Write a whole number.") from error
+        raise Failure(f"Cannot parse argument '{text}' of option timeout", "Specify an integer.") from error

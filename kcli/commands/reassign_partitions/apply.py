@@ -32,10 +32,11 @@ EXAMPLES = """
 @options.connection
 @options.output
 def apply(admin: Admin, file: str, apply_options: ApplyOptions, dry_run: bool, yes: bool) -> Report:
-    """Carry out a plan and wait until it is done. To resume it after an interruption, repeat the command.
+    """Execute a plan in batches and wait for it to complete.
 
-    PLAN is a file of --plan-file, or any file that --reassignment-json-file accepts, or the id of an entry of 'kcli
-    reassign history'. After an interruption the throttle stays while partitions move; 'stop' cancels them.
+    PLAN is a file from --plan-file, any file that --reassignment-json-file accepts, or an id from 'kcli reassign
+    history'. After an interruption, reassignments in progress continue with their throttle. Repeat the command to
+    resume, or cancel them with 'stop'.
     """
     plan = _read_plan(file)
     title = None if plan.cluster_id else f"Apply {file}"

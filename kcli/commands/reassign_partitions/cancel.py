@@ -103,7 +103,7 @@ def _cancel_reassignments(
 @options.output
 @with_kafka_errors
 def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
-    """Cancel all reassignments in progress, whoever has started them: the partitions keep their former replicas."""
+    """Cancel all reassignments in progress, whoever started them. Partitions keep their original replicas."""
     moves = [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
     relocating = log_dir_moves_in_progress(admin)
     half_stopped = stopping.half_stopped_partitions(admin)

@@ -24,10 +24,10 @@ EXAMPLES = """
 @click.argument("brokers", metavar="BROKER...", type=options.INT, nargs=-1, required=True)
 @planner_options
 def demote(admin: Admin | None, brokers: tuple[int, ...], plan_options: PlanOptions) -> Report:
-    """Let other brokers lead the partitions of these, which copies nothing. 'rollback' ends it.
+    """Move leadership away from brokers without copying data. 'rollback' restores it.
 
-    The brokers become the last replica of each of their partitions, so they get no leaders back after a restart, nor
-    from a later plan. Partitions that are being reassigned are left as they are.
+    The brokers become the last replica of each of their partitions, so they do not regain leadership after a restart or
+    from a later plan. Partitions that are being reassigned are skipped.
     """
     demoted = frozenset(brokers)
     planner = Planner(

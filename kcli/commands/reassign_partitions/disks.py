@@ -23,7 +23,7 @@ from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_duration, format_size
 
 HEADINGS = ("BROKER", "DIRECTORY", "REPLICAS", "SIZE", "CAPACITY")
-SNAPSHOT_ADVICE = "Take a snapshot with 'kcli reassign snapshot', which has them."
+SNAPSHOT_ADVICE = "Use a snapshot from 'kcli reassign snapshot', which includes them."
 
 
 class DirectoryChange(NamedTuple):
@@ -71,7 +71,9 @@ def _read_directories(
     admin: Admin | None, plan_options: PlanOptions
 ) -> tuple[ClusterLayout, dict[int, tuple[LogDirectory, ...]]]:
     if plan_options.add_brokers:
-        raise Usage("--add-brokers does not go with moves between log directories", "These stay within their brokers.")
+        raise Usage(
+            "--add-brokers cannot be used for moves between log directories", "These moves stay within one broker."
+        )
     cluster = read_cluster(admin, plan_options).cluster
     return cluster, {broker: directories for broker, directories in cluster.layout.log_dirs.items() if directories}
 
@@ -87,7 +89,7 @@ def _check_snapshot(cluster: ClusterLayout, brokers: Iterable[int]) -> None:
         for broker in complete.intersection(replicas):
             if (*key, broker) not in stored or key not in cluster.layout.sizes:
                 field = "directories" if (*key, broker) not in stored else "bytes"
-                message = f"The snapshot lacks the '{field}' of {key}, which is on broker {broker}"
+                message = f"The snapshot has no '{field}' for {key}, which is on broker {broker}"
                 raise Failure(message, SNAPSHOT_ADVICE)
 
 

@@ -158,8 +158,8 @@ def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition
     uses = disk_order.disk_uses(plan.targets, replicas, sizes, log_dirs)
     if full_disks := disk_order.overfilled_at_once(uses, spaces, max_disk):
         described = few_of([disk.describe(max_disk) for disk in full_disks], "; ")
-        print_message(f"Warning: with all moves at once, {described}.")
-        print_message("'kcli reassign apply' starts each move only when its disk has room.")
+        print_message(f"Warning: with all reassignments running at once, {described}.")
+        print_message("'kcli reassign apply' starts each reassignment only when there is enough disk space.")
 
 
 def _former_targets(current: Iterable[TargetReplicas], moves: Iterable[Reassignment]) -> tuple[TargetReplicas, ...]:

@@ -14,7 +14,7 @@ from kcli.reassignments.plan.partition_status import current_targets, replicas_b
 from kcli.report import Report
 
 NOT_JSON = "The input string is not a valid JSON"
-TOPICS_EXAMPLE = 'Write them as {"topics": [{"topic": "orders"}], "version": 1}'
+TOPICS_EXAMPLE = 'Expected format: {"topics": [{"topic": "orders"}], "version": 1}'
 
 
 def generate(
@@ -41,8 +41,8 @@ def generate(
     else:
         topics = queries.describe_topics(admin, parse_topics(document))
         if not topics:
-            print_message(f"{topics_file} names no topics. {TOPICS_EXAMPLE}")
-    require_replicas(topics, "nothing can be planned")
+            print_message(f"{topics_file} lists no topics. {TOPICS_EXAMPLE}")
+    require_replicas(topics, "kcli cannot plan a reassignment")
     replicas = replicas_by_partition(topics)
     cluster = admin.describe_cluster()
     for broker in sorted({*(chosen_brokers or ())} - {broker.id for broker in cluster.brokers}):

@@ -20,7 +20,7 @@ def read_plan(path: str) -> ReassignmentPlan:
     for field in PLAN_FIELDS:
         if field in document and "partitions" not in document:
             command = f"jq .{field} {shlex.quote(path)} > plan.json"
-            raise Failure(f"The plan in {path} is the value of a field, '{field}'", f"To extract it: {command}")
+            raise Failure(f"The plan in {path} is nested in the field '{field}'", f"To extract it: {command}")
     for warning in documents.mistyped_fields(document, "reassignment", path):
         print_message(warning)
     return parse_plan(document)

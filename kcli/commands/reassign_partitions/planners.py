@@ -23,7 +23,7 @@ from kcli.report import Report
 from kcli.text.quantities import parse_rate, parse_share
 
 MIN_TOLERANCE = 0.01
-DRAIN_ADVICE = "Write a broker as 2, and one of its log directories as 2:/disk1."
+DRAIN_ADVICE = "Specify a broker as 2, or one of its log directories as 2:/disk1."
 DRAIN_EXAMPLES = """
     kcli reassign drain 3
     kcli reassign drain 3 4 --plan-file plan.json
@@ -65,7 +65,7 @@ def _parse_places(context: click.Context, parameter: click.Parameter, words: tup
         except ValueError as error:
             raise Usage(f"'{word}' is neither a broker nor a directory", DRAIN_ADVICE) from error
         if colon and path in ("", ALL_LOG_DIRS):
-            raise Usage(f"'{word}' names no directory", DRAIN_ADVICE)
+            raise Usage(f"'{word}' does not specify a directory", DRAIN_ADVICE)
         paths = (*places.get(broker, ()), (path.rstrip("/") or path) if colon else ALL_LOG_DIRS)
         places[broker] = tuple(dict.fromkeys(paths))
     return places
@@ -73,18 +73,18 @@ def _parse_places(context: click.Context, parameter: click.Parameter, words: tup
 
 @click.command(cls=options.Tool, examples=DRAIN_EXAMPLES)
 @click.argument("places", metavar="BROKER[:DIRECTORY]...", callback=_parse_places, nargs=-1, required=True)
-@click.option("--to", "successor", metavar="BROKER", type=options.INT, help="The broker that takes its place.")
+@click.option("--to", "successor", metavar="BROKER", type=options.INT, help="The replacement broker.")
 @planner_options
 def drain(admin: Admin | None, places: Cordons, successor: int | None, plan_options: PlanOptions) -> Report:
-    """Move all replicas of some brokers to the other brokers, or to the one that replaces them.
+    """Move all replicas off brokers or log directories, to decommission or replace them.
 
-    With a directory, its replicas move to the broker's other ones. Since Kafka 4.3, what is drained is cordoned first,
-    so that it gets no new partitions; 'rollback' lifts the cordon. A partition without a leader cannot move, since none
-    of the brokers with its records is alive; it is named.
+    With BROKER:DIRECTORY, replicas move to the broker's other log directories. On Kafka 4.3 or later, the broker or
+    directory is cordoned first so that it receives no new partitions; 'rollback' removes the cordon. Offline partitions
+    cannot be moved and are reported.
     """
     if any(paths != (ALL_LOG_DIRS,) for paths in places.values()):
         if successor is not None or any(ALL_LOG_DIRS in paths for paths in places.values()):
-            raise Usage("Directories are drained within their brokers: not together with whole brokers, or with --to")
+            raise Usage("Log directories cannot be drained together with whole brokers or with --to")
         return disks.drain_disks(admin, places, plan_options)
     brokers = [*places]
     title = f"Drain broker{'s' if len(brokers) > 1 else ''} {', '.join(map(str, brokers))}"
@@ -109,15 +109,15 @@ def drain(admin: Admin | None, places: Cordons, successor: int | None, plan_opti
     "--topic",
     metavar="REGEX",
     shell_complete=options.topic_names,
-    help="The topics: a regular expression for whole names.",
+    help="The topics to change: a regular expression that matches whole names.",
 )
 @planner_options
 def set_rf(
     admin: Admin | None, words: tuple[str, ...], factor: int, topic: str | None, plan_options: PlanOptions
 ) -> Report:
-    """Change the replication factor of topics, with as few copies as possible."""
+    """Increase or decrease the replication factor of topics, copying as little data as possible."""
     if len(words) + (topic is not None) != 1:
-        raise Usage("Specify the topics once, before the number or with --topic", "For several topics: orders,pays")
+        raise Usage("Specify the topics once, before the number or with --topic", "For several topics: orders,payments")
     expression = words[0] if topic is None else topic
 
     def make_moves(layout: ReplicaLayout) -> Moves:
@@ -138,9 +138,9 @@ class BalanceRequest(NamedTuple):
     def check(self) -> None:
         for option, value in (("--max-bytes", self.scope.max_bytes), ("--tolerance", self.scope.tolerance)):
             if self.by == "replicas" and value is not None:
-                raise Usage(f"{option} does not go with --by replicas")
+                raise Usage(f"{option} cannot be used with --by replicas")
         if self.disks and (self.leaders_only or self.by == "replicas"):
-            raise Usage("--disks does not go with --leaders-only or --by replicas")
+            raise Usage("--disks cannot be used with --leaders-only or --by replicas")
 
     def make_moves(self, layout: ReplicaLayout) -> Moves:
         topics = self.scope.topics(layout)
@@ -172,37 +172,37 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
     try:
         return frozenset(options.INT(word) for text in texts for word in text.replace(",", " ").split())
     except ValueError as error:
-        raise Usage(f"--exclude-brokers {' '.join(texts)} is not a list of broker ids", "Write it as 7,8.") from error
+        raise Usage(f"--exclude-brokers {' '.join(texts)} is not a list of broker ids", "Example: 7,8.") from error
 
 
 @click.command(cls=options.Tool, examples=BALANCE_EXAMPLES)
-@click.option("--leaders-only", is_flag=True, help="Only change the leaders, which copies nothing.")
-@click.option("--disks", is_flag=True, help="Only even out the log directories within each broker.")
+@click.option("--leaders-only", is_flag=True, help="Balance only leaders, which copies no data.")
+@click.option("--disks", is_flag=True, help="Balance only the log directories within each broker (JBOD).")
 @click.option(
     "--max-bytes",
     metavar="BYTES",
     callback=number_callback(parse_rate, minimum=0, expected="a number of bytes", examples="500MB, 200GB or 2TiB"),
-    help="Copy no more than this: 200GB, 2TiB.",
+    help="The maximum amount of data to copy, such as 200GB or 2TiB.",
 )
 @click.option(
     "--topic",
     metavar="REGEX",
     shell_complete=options.topic_names,
-    help="Only these topics may move: a regular expression for whole names.",
+    help="Move only the topics whose whole name matches this regular expression.",
 )
 @click.option(
     "--exclude-topic",
     metavar="REGEX",
     multiple=True,
     shell_complete=options.topic_names,
-    help="These topics stay as they are; can be repeated.",
+    help="Do not move the topics that match; repeatable.",
 )
 @click.option(
     "--exclude-brokers",
     metavar="ID,...",
     multiple=True,
     callback=_parse_brokers,
-    help="These brokers keep their replicas and leaders, and get no others.",
+    help="Do not move replicas or leaders to or from these brokers.",
 )
 @click.option(
     "--tolerance",
@@ -210,21 +210,21 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
     callback=number_callback(
         parse_share, minimum=MIN_TOLERANCE, expected=f"a percentage of at least {MIN_TOLERANCE:.0%}", examples="10%"
     ),
-    help=f"How much more than its fair share a broker may carry. Default: {TOLERANCE:.0%}.",
+    help=f"How far a broker's load may exceed its fair share. Default: {TOLERANCE:.0%}.",
 )
 @click.option(
     "--by",
     type=click.Choice(["load", "replicas"]),
     default="load",
-    help="replicas: only make the numbers of replicas and of leaders equal. Default: load.",
+    help="Balance by load, or only by replica and leader counts. Default: load.",
 )
 @planner_options
 @options.gathered(scope=BalanceScope, request=BalanceRequest)
 def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOptions) -> Report:
-    """Even out disks, traffic, leaders and each topic over the brokers, with as few bytes copied as possible.
+    """Rebalance disk usage, traffic, leaders and topics across brokers, copying as little data as possible.
 
-    Partitions that are unevenly spread over racks, or break a placement rule, are repaired. The most useful moves come
-    first. Nothing is copied for a gain that is within the noise of sizes and rates.
+    Also repairs partitions that violate rack awareness or a placement rule. The most useful reassignments come first.
+    No data is copied for gains that are within measurement noise.
     """
     request.check()
     if request.disks:
@@ -242,13 +242,13 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
 @click.command(cls=options.Tool, examples=PLACE_EXAMPLES)
 @planner_options
 def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
-    """Move partitions to the brokers or racks that the placement rules assign to them.
+    """Move partitions to the brokers or racks that their placement rules specify.
 
-    The rules are JSON as below. The first one that matches a topic applies.
+    The rules are a JSON file, as in the examples. The first rule that matches a topic applies.
     """
     rules_file = plan_options.rules_file
     if rules_file is None:
-        raise Usage("Missing required option(s): rules", "Add --rules FILE, or give the context --placement-rules.")
+        raise Usage("Missing required option(s): rules", "Add --rules FILE, or set --placement-rules on the context.")
 
     def make_moves(layout: ReplicaLayout) -> Moves:
         moves = replica_placement.apply_rules(layout, rules_file.rules)

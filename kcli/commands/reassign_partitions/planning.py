@@ -39,13 +39,13 @@ from kcli.text.quantities import parse_duration_ms
 from kcli.text.units import count_of
 
 MAX_ADDED_BROKERS = 1000
-WITHOUT_SNAPSHOT = "repeat this on the cluster, without --snapshot, to see the command."
+WITHOUT_SNAPSHOT = "run this against the cluster, without --snapshot, to see the command."
 
 
 def _parse_window(context: click.Context, parameter: click.Parameter, text: str | None) -> int | None:
     if text is None:
         return None
-    mistake = Usage(f"--window {text} is not a duration", "Write it as 30s, 10m, 1h or 7d.")
+    mistake = Usage(f"--window {text} is not a duration", "Examples: 30s, 10m, 1h, 7d.")
     try:
         window_ms = parse_duration_ms(text)
     except ValueError as error:
@@ -60,29 +60,29 @@ window_option = click.option(
     "window_ms",
     metavar="DURATION",
     callback=_parse_window,
-    help="The time over which write rates are measured: 10m, 1d. Default: 1h.",
+    help="The time window for measuring produce rates, such as 10m or 1d. Default: 1h.",
 )
 OPTIONS = (
     options.dry_run,
-    click.option("--plan-file", metavar="FILE", help="Write the plan, for 'kcli reassign apply FILE'."),
+    click.option("--plan-file", metavar="FILE", help="Save the plan for 'kcli reassign apply FILE'."),
     click.option(
         "--execute",
         is_flag=True,
-        help="Ask, then carry out the plan like 'apply'; so does --yes. Default: a dry run.",
+        help="Apply the plan after confirmation. Without --execute or --yes, this is a dry run.",
     ),
     options.yes,
-    click.option("--snapshot", metavar="FILE", help="Plan from a file of 'kcli reassign snapshot', not a cluster."),
+    click.option("--snapshot", metavar="FILE", help="Plan offline, from the output of 'kcli reassign snapshot'."),
     click.option(
         "--add-brokers",
         type=click.IntRange(0, MAX_ADDED_BROKERS),
         default=0,
         metavar="N",
-        help="Plan as if there were N more brokers, with racks and disks like the others'.",
+        help="Simulate N additional brokers, with racks and disks like the existing ones.",
     ),
     click.option(
         "--rules",
         metavar="FILE",
-        help="Placement rules: which brokers or racks may have which topics. Default: those of the context.",
+        help="Placement rules that pin topics to brokers or racks. Default: the context's rules.",
     ),
     window_option,
 )
@@ -108,18 +108,23 @@ class PlanOptions(NamedTuple):
 
     def check(self) -> None:
         if self.snapshot is not None and self.window_ms is not None:
-            raise Usage("--window does not go with --snapshot", "Give it to 'kcli reassign snapshot'.")
+            raise Usage("--window cannot be used with --snapshot", "Pass it to 'kcli reassign snapshot' instead.")
         if not self.is_carried_out:
             return
         flag = "--execute" if self.execute else "--yes"
         if self.dry_run:
-            raise Usage(f"--dry-run and {flag} contradict each other")
+            raise Usage(f"--dry-run cannot be used with {flag}")
         if self.snapshot is not None:
-            raise Usage(f"{flag} does not go with --snapshot", "Use --plan-file FILE, and 'kcli reassign apply FILE'.")
+            raise Usage(
+                f"{flag} cannot be used with --snapshot", "Use --plan-file FILE, then 'kcli reassign apply FILE'."
+            )
         if self.add_brokers:
-            raise Usage(f"{flag} does not go with --add-brokers", "Start the new brokers, and plan again without it.")
+            raise Usage(
+                f"{flag} cannot be used with --add-brokers",
+                "Start the new brokers, then plan again without --add-brokers.",
+            )
         if not self.yes and not can_prompt():
-            advice = "Use --yes, or --plan-file FILE to read it first."
+            advice = "Use --yes, or save the plan for review with --plan-file FILE."
             raise Usage("There is no terminal to ask for confirmation", advice)
 
 
@@ -190,7 +195,7 @@ def query_cluster(admin: Admin, window_ms: int | None, *, allows_moves: bool = F
     if moving and not allows_moves:
         raise _moves_in_progress(admin, moving)
     with ProgressLine() as progress:
-        progress.show("Measuring the sizes and write rates of all partitions")
+        progress.show("Measuring the sizes and produce rates of all partitions")
         cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS)
     if allows_moves:
         moving |= _moving_partitions(admin)
@@ -283,7 +288,7 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
 
 def _origin_of_rules(rules_file: RulesFile | None) -> Iterator[str]:
     if rules_file and rules_file.context:
-        yield f"The placement rules of the context '{rules_file.context}' apply: {rules_file.path}."
+        yield f"Using the placement rules of context '{rules_file.context}': {rules_file.path}."
 
 
 def write_and_execute(
@@ -333,7 +338,9 @@ def _rates_of_copies(admin: Admin, layout: ReplicaLayout, moves: Moves) -> dict[
 def _is_confirmed(admin: Admin, plan: ReassignmentPlan, plan_options: PlanOptions) -> bool:
     if not plan_options.is_carried_out:
         return False
-    return plan_options.yes or ask("\nCarry it out?", subject=Subject(admin, {target.topic for target in plan.targets}))
+    return plan_options.yes or ask(
+        "\nApply this plan?", subject=Subject(admin, {target.topic for target in plan.targets})
+    )
 
 
 def _next_step(plan_options: PlanOptions) -> str:
@@ -342,5 +349,5 @@ def _next_step(plan_options: PlanOptions) -> str:
         is_real = plan_options.snapshot is None and not plan_options.add_brokers
         return f"\n{render_preview.DRY_RUN if is_real else render_preview.WHAT_IF}\n"
     if plan_options.snapshot is not None:
-        return "Carry it out on its cluster with 'kcli reassign apply'.\n"
+        return "Apply it to its cluster with 'kcli reassign apply'.\n"
     return f"Carry it out with: {suggestions.suggest_command('reassign', 'apply', plan_options.plan_file)}\n"

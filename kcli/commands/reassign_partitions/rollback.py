@@ -36,10 +36,10 @@ history = change_history.history_command(
 @options.output
 @with_kafka_errors
 def rollback(admin: Admin, entry: str | None, apply_options: ApplyOptions, dry_run: bool, yes: bool) -> Report:
-    """Move partitions back to where they were before a reassignment, by default the last one, as 'apply' does.
+    """Restore the assignment from before a reassignment, by default the most recent one.
 
-    The moves are shown first, and those in progress are cancelled. It also ends a demotion, and lifts the cordon of a
-    drain. To resume it after an interruption, repeat the command; it never undoes a rollback.
+    Shows the plan, cancels the reassignments in progress, and then runs like 'apply'. It also ends a demotion and
+    removes the cordon of a drain. Repeat the command to resume after an interruption; it never undoes a rollback.
     """
     plan, task = plan_rollback(admin.cluster_id(), entry)
     return batches.carry_out(admin, plan, apply_options, task._replace(yes=yes, dry_run=dry_run))
@@ -69,14 +69,18 @@ def _check_unthrottle(given: Given) -> None:
 @click.command(
     cls=options.Tool, check=_check_unthrottle, examples="kcli reassign unthrottle\nkcli reassign unthrottle --leftovers"
 )
-@click.option("--leftovers", is_flag=True, help="Only those in this machine's journal; their former values return.")
-@click.option("--force", is_flag=True, help="Also while reassignments are in progress.")
+@click.option(
+    "--leftovers",
+    is_flag=True,
+    help="Clear only the throttles in the local journal, and restore their previous values.",
+)
+@click.option("--force", is_flag=True, help="Proceed even if reassignments are in progress.")
 @options.dry_run
 @options.connection
 @options.output
 @with_kafka_errors
 def unthrottle(admin: Admin, leftovers: bool, force: bool, dry_run: bool) -> Report:
-    """Clear all replication throttles of brokers and topics, or those that kcli has left behind."""
+    """Clear all replication throttles on brokers and topics, or only those that kcli left behind."""
     if leftovers:
         return unthrottle_leftovers(admin, dry_run=dry_run)
     return unthrottle_cluster(admin, force=force, dry_run=dry_run)

@@ -21,7 +21,7 @@ EXAMPLES = """
 @options.connection
 @options.output
 def snapshot(admin: Admin, window_ms: int | None) -> Report:
-    """Print the brokers and partitions with their sizes and write rates as JSON, to make plans without the cluster."""
+    """Print brokers and partitions with their sizes and produce rates as JSON, for offline planning."""
     cluster, min_isr, _ = query_cluster(admin, window_ms)
     document = snapshot_document(cluster, min_isr)
     return Report(snapshot_text(document), document, advice="\n".join(unknown_weights(cluster.layout)) or None)

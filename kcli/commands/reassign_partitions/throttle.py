@@ -39,9 +39,10 @@ ATTEMPTS = 10
 @options.connection
 @options.output
 def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
-    """Change the limit for copying of the reassignments in progress: 5000000, 50MB, 1GiB/s.
+    """Change the throttle of the reassignments in progress, for example to 5000000, 50MB or 1GiB/s.
 
-    A running 'apply' keeps the new rate, also with --throttle auto, and restores the former one at its end.
+    A running 'apply' adopts the new rate, even with --throttle auto, and restores the original throttle when it
+    finishes.
     """
     bytes_per_s = _parse_positive_rate(rate)
     moves = admin.list_partition_reassignments()
@@ -91,7 +92,7 @@ def _parse_positive_rate(text: str) -> int:
     try:
         rate = parse_rate(text)
     except ValueError as error:
-        advice = "Only the command that carries out a plan can adjust the rate: --throttle auto."
+        advice = "An automatic throttle must be set when the plan is applied: --throttle auto."
         raise Failure(f"'{text}' is not a rate", advice if text == "auto" else throttles.RATE_ADVICE) from error
     if rate <= 0:
         raise Failure(
@@ -110,6 +111,6 @@ def _set_and_confirm(admin: Admin, rates: Mapping[ConfigKey, str], alive: Collec
         if not others:
             return brokers
     raise Failure(
-        f"Broker {others[0]} does not show the new rate",
-        "Something else may be changing the throttle, or the broker is behind. Repeat the command.",
+        f"Broker {others[0]} does not report the new rate",
+        "Another client may be changing the throttle, or the broker is lagging. Repeat the command.",
     )

@@ -31,9 +31,9 @@ from kcli_protocol.errors import ErrorCode
 
 ACTIONS = {
     "list": "List the topics.",
-    "describe": "Describe the topics: partitions, leaders, replicas, settings.",
+    "describe": "Show the partitions, leaders, replicas and configs of topics.",
     "create": "Create a topic.",
-    "alter": "Give topics more partitions.",
+    "alter": "Increase the partition count of topics.",
     "delete": "Delete topics.",
 }
 EXAMPLES = """
@@ -161,33 +161,49 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
     "--topic",
     metavar="REGEX",
     shell_complete=options.topic_names,
-    help="The topics to act on; with --create, the name.",
+    help="A topic name or regular expression; with --create, the name of the new topic.",
 )
 @click.option("--topic-id", metavar="UUID", help="Describe the topic with this id.")
-@click.option("--partitions", type=options.INT, metavar="N", help="The number of partitions. Default: the broker's.")
 @click.option(
-    "--replication-factor", type=options.INT, metavar="N", help="Replicas of each partition. Default: the broker's."
+    "--partitions",
+    type=options.INT,
+    metavar="N",
+    help="The number of partitions. Default: the broker's num.partitions.",
 )
-@click.option("--replica-assignment", metavar="0:1,1:2,...", help="The brokers of partition 0, of partition 1, ...")
+@click.option(
+    "--replication-factor",
+    type=options.INT,
+    metavar="N",
+    help="The number of replicas per partition. Default: the broker's default.replication.factor.",
+)
+@click.option(
+    "--replica-assignment",
+    metavar="0:1,1:2,...",
+    help="Assign replicas manually: commas separate partitions, and colons separate brokers.",
+)
 @click.option(
     "--config",
     metavar="KEY=VALUE",
     multiple=True,
     shell_complete=options.setting_names("topic"),
-    help="A setting of the new topic; repeatable.",
+    help="A config override for the new topic; repeatable.",
 )
 @click.option(
-    "--delete-config", metavar="KEY", multiple=True, expose_value=False, help="Has no effect; accepted as Kafka does."
+    "--delete-config", metavar="KEY", multiple=True, expose_value=False, help="Deprecated and ignored, as in Kafka."
 )
-@click.option("--if-exists", is_flag=True, help="No error if the topic does not exist (describe, alter, delete).")
-@click.option("--if-not-exists", is_flag=True, help="No error if the topic exists (create).")
-@click.option("--exclude-internal", is_flag=True, help="Leave out internal topics (list, describe).")
-@click.option("--internal", is_flag=True, help="Show internal topics in full, where a terminal gets one line for them.")
 @click.option(
-    "--sizes", is_flag=True, help="List with records, describe with offsets; both with bytes and the last write."
+    "--if-exists", is_flag=True, help="With --describe, --alter or --delete: succeed if the topic does not exist."
 )
-@click.option("--topics-with-overrides", is_flag=True, help="Describe only topics with settings of their own.")
-@click.option("--under-replicated-partitions", is_flag=True, help="Describe only partitions with too few in sync.")
+@click.option("--if-not-exists", is_flag=True, help="With --create: succeed if the topic already exists.")
+@click.option("--exclude-internal", is_flag=True, help="With --list or --describe: exclude internal topics.")
+@click.option("--internal", is_flag=True, help="On a terminal, show each internal topic instead of a one-line summary.")
+@click.option(
+    "--sizes",
+    is_flag=True,
+    help="Also show size, last produce time, and record counts (--list) or offsets (--describe).",
+)
+@click.option("--topics-with-overrides", is_flag=True, help="Describe only topics with config overrides.")
+@click.option("--under-replicated-partitions", is_flag=True, help="Describe only partitions with out-of-sync replicas.")
 @click.option("--unavailable-partitions", is_flag=True, help="Describe only partitions without a leader.")
 @click.option("--under-min-isr-partitions", is_flag=True, help="Describe only partitions below min.insync.replicas.")
 @click.option("--at-min-isr-partitions", is_flag=True, help="Describe only partitions at min.insync.replicas.")
@@ -196,7 +212,7 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
     type=options.INT,
     default=PAGE,
     metavar="N",
-    help=f"The number of partitions in one response, for describe. Default: {PAGE}.",
+    help=f"With --describe: the maximum number of partitions per response. Default: {PAGE}.",
 )
 @options.dry_run
 @options.yes
@@ -204,7 +220,7 @@ def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
 @options.output
 @options.gathered(request=TopicsRequest)
 def command(admin: Admin, action: str, request: TopicsRequest) -> Report:
-    """List, describe, create, alter, delete topics."""
+    """List, describe, create, alter or delete topics."""
     bodies = {"list": list_, "describe": describe, "create": create, "alter": alter, "delete": delete}
     admin.fail_over_quota()
     return bodies[action](admin, request)
@@ -360,7 +376,7 @@ def _topics_to_change(admin: Admin, request: TopicsRequest) -> tuple[tuple[Topic
         topics = tuple(described for described in topics if described.id == requested_id)
     if topic and not topics and not request.if_exists:
         if choice.internal:
-            raise Failure(f"'{topic}' matches internal topics only", "Name the one that is meant.")
+            raise Failure(f"'{topic}' matches only internal topics", "Specify the topic by its exact name.")
         raise _unknown_topic(admin, topic)
     return topics, choice.matched
 
@@ -429,7 +445,7 @@ def _describe_details(admin: Admin, topics: Sequence[Topic]) -> tuple[tuple[Topi
             isinstance(failure, Refused)
             and failure.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
         ):
-            unknown_reason = failure.message if isinstance(failure, Refused) else "no controller answers"
+            unknown_reason = failure.message if isinstance(failure, Refused) else "no controller responds"
     return plan.combine_descriptions(topics, settings.__getitem__, reassignments), unknown_reason
 
 
@@ -438,7 +454,7 @@ def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:
     if refusals:
         first, *others = refusals
         if others:
-            refusals[first].advice = f"These topics failed, too: {render.few_names(others)}."
+            refusals[first].advice = f"These topics also failed: {render.few_names(others)}."
         raise refusals[first]
 
 

@@ -54,7 +54,7 @@ def grow(
         _warn([*effects, *chosen.internal_warnings])
         counts = dict.fromkeys(chosen.names, partitions)
         return admin.create_partitions(counts, assignments, validate_only=True) if counts else {}
-    prompt = _prompt(chosen, effects, "Give more partitions to", "Nothing was changed.")
+    prompt = _prompt(chosen, effects, "Add partitions to", "Nothing was changed.")
     if prompt is None or chosen.yes:
         _warn(effects)
     return carry_out(TopicGrowth(admin, chosen.topics, assignments).plan("alter", partitions), prompt)
@@ -78,7 +78,7 @@ def _require_still_empty(admin: Admin, names: Sequence[str]) -> None:
     if names and prompts.was_answered():
         for name, count in usage.count_records(admin, dict.fromkeys(names, LATEST)).items():
             if count:
-                raise confirmation.changed_meanwhile(f"Topic '{name}' has got records")
+                raise confirmation.changed_meanwhile(f"Topic '{name}' is no longer empty")
 
 
 def _prompt(chosen: ChosenTopics, effects: Sequence[str], action: str, declined: str) -> Prompt | None:

@@ -30,7 +30,7 @@ def _line(change: ChangeEntry) -> str:
 
 
 history = change_history.history_command(
-    JOURNAL, "List the topics that were created, deleted or given more partitions from here.", _line
+    JOURNAL, "List the topic creations, deletions and partition increases made from this machine.", _line
 )
 
 
@@ -38,14 +38,14 @@ history = change_history.history_command(
 @options.connection
 @options.output
 def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
-    """Delete a new topic if it is still empty, or create a deleted one again, without its records."""
+    """Delete a newly created topic if it is still empty, or recreate a deleted topic without its records."""
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"deleted": [], "dryRun": dry_run})
     if change.what == ALTER:
         raise Failure(
             "Partitions cannot be removed from a topic",
-            "To undo an earlier change, name it: 'kcli topics history' lists them.",
+            "To undo an earlier change, specify its id from 'kcli topics history'.",
         )
     return (_create_again if change.former else _delete_again)(admin, change, dry_run=dry_run, yes=yes)
 
@@ -57,7 +57,7 @@ def _create_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     if not rows:
         change_history.settle_undo(JOURNAL, change)
         return Report("The topics of that change exist.\n", data)
-    lines = [*map(_creation_line, rows), "Records and the offsets of groups cannot be restored."]
+    lines = [*map(_creation_line, rows), "Records and committed offsets cannot be restored."]
     if dry_run:
         return Report(_outlook(lines), data)
     topics = [
@@ -67,12 +67,12 @@ def _create_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     raise_first_error(carry_out(TopicCreation(admin, topics).plan(UNDO, change.id), Prompt(lines, QUESTION, yes)))
     text = "".join(f"Created topic {topic.name}, without records.\n" for topic in topics)
     unknown = [row["topic"] for row in rows if row["configs"] is None]
-    return Report(text, data, advice=f"The former configs of {few_of(unknown)} are unknown." if unknown else None)
+    return Report(text, data, advice=f"The previous configs of {few_of(unknown)} are unknown." if unknown else None)
 
 
 def _creation_line(row: RecordedTopic) -> str:
     configs = row["configs"]
-    settings = ["its settings are unknown"] if configs is None else map("=".join, configs.items())
+    settings = ["its configs are unknown"] if configs is None else map("=".join, configs.items())
     layout = [
         count_of(row["partitionCount"], "partition"),
         f"replication factor {row['replicationFactor'] or 'unknown'}",
@@ -84,9 +84,9 @@ def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     ids = {row["topic"]: row["id"] for row in change.new}
     existing = admin.describe_topics([*ids])
     if unproven := [topic.name for topic in existing if ids[topic.name] == UNKNOWN_ID]:
-        raise _not_deleted(unproven[0], f"It is unknown whether {change.id} has created topic {unproven[0]}")
+        raise _not_deleted(unproven[0], f"Cannot determine whether {change.id} created topic {unproven[0]}")
     if replaced := [topic.name for topic in existing if topic.id != ids[topic.name]]:
-        print_message(f"Deleted and created again since, and left as it is: {few_of(replaced)}.")
+        print_message(f"Skipped because they were deleted and recreated: {few_of(replaced)}.")
     if unchecked := [topic.name for topic in existing if topic.id == ZERO_ID]:
         warn_of_unchecked_topics(unchecked, change.id)
     topics = [topic for topic in existing if topic.id == ids[topic.name]]

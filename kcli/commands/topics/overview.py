@@ -52,7 +52,7 @@ def description_text(
     if not selected and conditions:
         sections = [views.no_partition(conditions)]
     elif not shown and not conditions:
-        sections = [["No topic has configs of its own."] if only_configs else views.no_topic(None, ())]
+        sections = [["No topic has config overrides."] if only_configs else views.no_topic(None, ())]
     elif conditions:
         sections = [views.partition_table(shown, sizes, now_ms, with_topic=True)] if shown else []
     else:

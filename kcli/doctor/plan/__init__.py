@@ -50,49 +50,51 @@ class Check(NamedTuple):
 
 # Causes come before effects, and current problems before possible ones: the first finding is the headline.
 CHECKS = {
-    "faults": Check("Faults that kcli cluster fault has put into a local cluster.", (FAULTS,), faults.faults),
-    "names": Check("Host names of brokers that do not resolve here.", (BROKERS,), reachability.names),
-    "listeners": Check(
-        "Brokers that do not answer at the address that they advertise.", (BROKERS,), reachability.listeners
-    ),
+    "faults": Check("Faults injected into a local cluster with kcli cluster fault.", (FAULTS,), faults.faults),
+    "names": Check("Broker hostnames that do not resolve.", (BROKERS,), reachability.names),
+    "listeners": Check("Brokers that are unreachable at their advertised address.", (BROKERS,), reachability.listeners),
     "login": Check(
-        "TLS, certificates and SASL: brokers that reject this client.", (BROKERS, CERTIFICATES), reachability.login
+        "TLS and SASL authentication failures, and expiring certificates.", (BROKERS, CERTIFICATES), reachability.login
     ),
-    "disks": Check("Disks that have failed, or are or will soon be full.", (DIRECTORIES,), capacity.disks),
-    "machine": Check("Open files, memory and stray logs of brokers on this machine.", (MACHINE,), capacity.machine),
-    "brokers": Check("Brokers that are registered, but not alive.", (BROKERS, TOPICS), reachability.brokers),
+    "disks": Check("Disks that have failed, are full or are filling up.", (DIRECTORIES,), capacity.disks),
+    "machine": Check("File descriptors, memory and stray logs of local brokers.", (MACHINE,), capacity.machine),
+    "brokers": Check("Brokers that are registered but down.", (BROKERS, TOPICS), reachability.brokers),
     "versions": Check("Brokers that run different versions.", (BROKERS,), reachability.versions),
-    "clocks": Check("Clocks that differ.", (QUORUM, CLOCKS), controllers.clocks),
-    "quorum": Check("Controllers that are down or lag behind.", (QUORUM,), controllers.quorum),
-    "offline": Check("Partitions without a leader, and why.", (TOPICS,), partitions.offline),
-    "min-isr": Check("Partitions that refuse writes with acks=all.", (TOPICS, REPLICAS), partitions.under_min_isr),
+    "clocks": Check("Clock skew.", (QUORUM, CLOCKS), controllers.clocks),
+    "quorum": Check("Controllers that are down or lagging.", (QUORUM,), controllers.quorum),
+    "offline": Check("Offline partitions, and their cause.", (TOPICS,), partitions.offline),
+    "min-isr": Check("Partitions that reject writes with acks=all.", (TOPICS, REPLICAS), partitions.under_min_isr),
     "under-replicated": Check(
-        "Replicas that are not in sync, and why.", (TOPICS, REPLICAS), partitions.under_replicated
+        "Out-of-sync replicas, and their cause.", (TOPICS, REPLICAS), partitions.under_replicated
     ),
     "transactions": Check(
-        "Open transactions that hold up readers of committed records.", (TRANSACTIONS,), unfinished_work.transactions
+        "Open or hanging transactions that block read_committed consumers.",
+        (TRANSACTIONS,),
+        unfinished_work.transactions,
     ),
-    "groups": Check(
-        "Groups that are stuck at a record, make no progress, or have no members.", (GROUPS,), consumer_groups.groups
-    ),
+    "groups": Check("Consumer groups that are stuck on a record, lagging or empty.", (GROUPS,), consumer_groups.groups),
     "retention": Check(
-        "Records that are deleted before groups have read them.",
+        "Records that are deleted before they are consumed.",
         (TOPICS, GROUPS, DIRECTORIES),
         consumer_groups.retention,
     ),
     "dead-letters": Check(
-        "Share groups whose dead letters are lost.", (DEAD_LETTERS, SETTINGS), dead_letters.dead_letters
+        "Share groups that cannot write to their dead-letter topic (DLQ).",
+        (DEAD_LETTERS, SETTINGS),
+        dead_letters.dead_letters,
     ),
     "reassignments": Check("Reassignments that cannot finish.", (TOPICS, REASSIGNMENTS), unfinished_work.reassignments),
     "throttles": Check(
-        "Throttles that a finished reassignment has left.", (TOPICS, REASSIGNMENTS, SETTINGS), unfinished_work.throttles
+        "Throttles left over from a finished reassignment.",
+        (TOPICS, REASSIGNMENTS, SETTINGS),
+        unfinished_work.throttles,
     ),
-    "quotas": Check("Client quotas that are very small.", (QUOTAS,), quotas.quotas),
+    "quotas": Check("Very low client quotas.", (QUOTAS,), quotas.quotas),
     "replication": Check(
-        "Topics that do not survive a failure, or refuse writes.", (TOPICS, PLACEMENT), partitions.replication
+        "Topics that cannot tolerate a broker failure, or reject writes.", (TOPICS, PLACEMENT), partitions.replication
     ),
     "internal-topics": Check(
-        "Internal topics for groups and transactions that do not survive a failure.",
+        "Offsets and transaction topics that cannot tolerate a broker failure.",
         (TOPICS, PLACEMENT, SETTINGS),
         partitions.internal,
     ),
@@ -100,18 +102,18 @@ CHECKS = {
         "Partitions that are not led by their preferred replica.", (TOPICS, PLACEMENT, SETTINGS), balance.leaders
     ),
     "capacity": Check(
-        "Disks that are too small for the retention of topics.", (TOPICS, DIRECTORIES, RATES), full_retention.capacity
+        "Disks that are too small for the configured retention.", (TOPICS, DIRECTORIES, RATES), full_retention.capacity
     ),
     "skew": Check(
-        "Brokers with more than their share of bytes, traffic, replicas or leaders.",
+        "Brokers with more than their share of data, traffic, replicas or leaders.",
         (TOPICS, PLACEMENT, DIRECTORIES, RATES),
         skew.skew,
     ),
-    "cordons": Check("Brokers and disks that get no new replicas.", (DIRECTORIES,), balance.cordons),
-    "racks": Check("Partitions that are unevenly spread over the racks.", (TOPICS, PLACEMENT), balance.racks),
-    "settings": Check("Dangerous settings.", (TOPICS, SETTINGS, DIRECTORIES), settings.settings),
+    "cordons": Check("Cordoned brokers and log directories.", (DIRECTORIES,), balance.cordons),
+    "racks": Check("Partitions that are spread unevenly across racks.", (TOPICS, PLACEMENT), balance.racks),
+    "settings": Check("Risky configs.", (TOPICS, SETTINGS, DIRECTORIES), settings.settings),
     "unused": Check(
-        "Topics that nobody has written or read for 30 days. Runs only if it is named.",
+        "Topics with no consumer group and no records for 30 days. Runs only on request.",
         (TOPICS, DIRECTORIES, TOPIC_USE),
         unused_topics.unused,
     ),

@@ -36,13 +36,13 @@ def leaders(snapshot: Snapshot) -> Iterator[Finding]:
         "brokers": sorted(lost),
         "partitions": partition_names(preferred_leaders),
     }
-    message = "Not led by the preferred replica: {count} of {total partition}. These replicas are on {brokers broker}."
+    message = "Not led by the preferred leader: {count} of {total partition}. Preferred: {brokers broker}."
     # This is normal for a while after a broker has restarted.
     is_automatic = is_imbalanced and any(
         AUTO_REBALANCE in settings and settings[AUTO_REBALANCE].value == "true"
         for settings in snapshot.broker_settings.values()
     )
-    advice = "The controller moves them back within minutes. To do it now:" if is_automatic else None
+    advice = "The controller will restore them within minutes. To do it now:" if is_automatic else None
     command = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")
     severity = WARNING if is_imbalanced and not is_automatic else NOTE
     yield Finding("leaders", severity, message, facts, advice, (command,), fixable=True)
@@ -60,10 +60,10 @@ def cordons(snapshot: Snapshot) -> Iterator[Finding]:
             }
             message = "Cordoned on broker {broker}: {directories}, with {count replica}."
             if broker in closed_brokers:
-                message = "Broker {broker} is cordoned, so it gets no new replicas; it has {count}."
+                message = "Broker {broker} is cordoned and receives no new replicas; it has {count}."
             entity = ("--entity-type", "brokers", "--entity-name", str(broker))
             command = ("configs", "--alter", *entity, "--delete-config", CORDONED_LOG_DIRS)
-            yield Finding("cordons", NOTE, message, facts, "When the maintenance is over:", (command,))
+            yield Finding("cordons", NOTE, message, facts, "To remove the cordon after maintenance:", (command,))
 
 
 def racks(snapshot: Snapshot) -> Iterator[Finding]:
@@ -73,7 +73,7 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
         return
     if without_rack:
         message = (
-            "No rack is set on {brokers broker}, though other brokers have one: replicas are not spread over racks."
+            "No rack is set on {brokers broker}, but other brokers have one, so replica placement is not rack-aware."
         )
         advice = "Set broker.rack in server.properties, and restart."
         yield Finding("racks", WARNING, message, {"brokers": without_rack}, advice)
@@ -91,11 +91,11 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
     uneven = rack_counts.keys() & in_uneven_racks(layout)
     in_one_rack = {key for key in uneven if rack_counts[key] == 1}
     messages = {
-        "All replicas are in one rack, and would fail with it: {partitions}.": in_one_rack,
-        "One rack has more replicas than necessary, which would fail with it: {partitions}.": uneven - in_one_rack,
+        "All replicas are in a single rack: {partitions}.": in_one_rack,
+        "Replicas are spread unevenly across racks: {partitions}.": uneven - in_one_rack,
     }
     for message, keys in messages.items():
         if keys:
             facts: dict[str, Fact] = {"partitions": partition_names(keys)}
-            advice = "To see a plan that spreads them over the racks:"
+            advice = "To preview a rack-aware reassignment:"
             yield Finding("racks", WARNING, message, facts, advice, (("reassign", "balance"),))

@@ -48,9 +48,9 @@ def disks(snapshot: Snapshot) -> Iterator[Finding]:
     for broker, directories in sorted(snapshot.directories.items()):
         for directory in directories:
             if directory.error_code:
-                message = "The log directory {directory} of broker {broker} has failed and is offline."
+                message = "Log directory {directory} on broker {broker} has failed and is offline."
                 facts: dict[str, Fact] = {"broker": broker, "directory": directory.path}
-                advice = "Repair the disk, or free space on it, and restart the broker."
+                advice = "Repair the disk or free up space, then restart the broker."
                 yield Finding("disks", CRITICAL, message, facts, advice)
             elif directory.total_bytes > 0 and directory.usable_bytes >= 0:
                 measured[broker, directory.path] = directory
@@ -92,7 +92,7 @@ def _full_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDire
         "used": round(100 * used),
         "logs": ByteSize(log_bytes),
     }
-    message = "The disk of {brokers broker} at {directories} is {used} % full; {free} are free."
+    message = "The disk of {brokers broker} at {directories} is {used}% full, with {free} free."
     if earlier and time_left_ms is not None:
         earlier_log_bytes = sum(earlier_space[key].log_bytes for key in directories if key in earlier_space)
         facts |= {
@@ -101,15 +101,15 @@ def _full_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDire
             "span": Duration(snapshot.seen_ms - earlier.seen_ms),
             "logs_grown": ByteSize(max(0, log_bytes - earlier_log_bytes)),
         }
-        message += " In the last {span} it grew by {grown}, {logs_grown} of that by Kafka's logs."
+        message += " In the last {span}, usage grew by {grown}, including {logs_grown} of Kafka logs."
         message += " At this rate it will be full in {left}."
     is_soon = time_left_ms is not None and time_left_ms < DAY_MS and used >= NEARLY_FULL
     severity = CRITICAL if used >= FULL or is_soon else WARNING
     if log_bytes < used * disk.total_bytes / 2:
-        advice = "Kafka's logs take only {logs} of it. Find out with du what else takes the space."
+        advice = "Kafka's logs use only {logs}. Run du to find what uses the rest."
         yield Finding("disks", severity, message, facts, advice)
     else:
-        advice = "A broker stops when its disk is full: enlarge the disk, or add a broker. To see what takes the space:"
+        advice = "A broker stops when its disk is full. Expand the disk or add a broker. To see what uses the space:"
         yield Finding("disks", severity, message, facts, advice, (("log-dirs",),))
 
 
@@ -132,8 +132,10 @@ def _stray_logs(process: BrokerProcess) -> Finding:
         "patterns": " ".join(f"{shlex.quote(log_dir)}/*-stray" for log_dir in log_dirs),
     }
     logs = count_of(len(process.stray_logs), "stray log")
-    message = f"Broker {{broker}} keeps {{size}} in {logs}, from topics that were deleted while it was down."
-    return Finding("machine", NOTE, message, facts, "No broker reads or deletes them. To remove them: rm -r {patterns}")
+    message = f"Broker {{broker}} has {{size}} in {logs} from topics that were deleted while it was down."
+    return Finding(
+        "machine", NOTE, message, facts, "Brokers never read or delete them. To remove them: rm -r {patterns}"
+    )
 
 
 def machine(snapshot: Snapshot) -> Iterator[Finding]:
@@ -142,7 +144,7 @@ def machine(snapshot: Snapshot) -> Iterator[Finding]:
         for use, (what, advice) in ((process.open_files, OPEN_FILES), (process.memory_maps, MEMORY_MAPS)):
             if use and use.count > MANY_FILES * use.limit:
                 severity = CRITICAL if use.count > TOO_MANY_FILES * use.limit else WARNING
-                message = f"Broker {{broker}} (process {{pid}}) has {{count}} {what}; at {{most}} it fails."
+                message = f"Broker {{broker}} (process {{pid}}) has {{count}} {what}; the limit is {{most}}."
                 facts: dict[str, Fact] = {
                     "broker": process.broker,
                     "pid": process.pid,
@@ -154,8 +156,8 @@ def machine(snapshot: Snapshot) -> Iterator[Finding]:
             yield _stray_logs(process)
     total, available = local.total_bytes, local.available_bytes
     if local.processes and total and available is not None and available < LITTLE_MEMORY * total:
-        message = "This machine, on which brokers run, has {available} of {total} memory left."
-        advice = "Brokers become slow, or are killed. To see what uses the memory: ps aux --sort=-rss | head"
+        message = "This machine runs brokers and has only {available} of {total} memory available."
+        advice = "Brokers may slow down or be killed. To see what uses the memory: ps aux --sort=-rss | head"
         yield Finding(
             "machine", CRITICAL, message, {"available": ByteSize(available), "total": ByteSize(total)}, advice
         )

@@ -49,7 +49,9 @@ def groups(snapshot: Snapshot) -> Iterator[Finding]:
     yield from (_lagging_group(group, snapshot) for group in lagging[:MAX_GROUPS])
     if omitted := [group.group for group in lagging[MAX_GROUPS:]]:
         facts: dict[str, Fact] = {"count": len(omitted), "groups": names(omitted)}
-        yield Finding("groups", WARNING, "Another {count group} lag behind: {groups}.", facts, None, (("lag",),))
+        yield Finding(
+            "groups", WARNING, "Consumer lag also affects another {count group}: {groups}.", facts, None, (("lag",),)
+        )
     if abandoned:
         options = [word for name in abandoned[:MAX_GROUPS] for word in ("--group", name)]
         facts = {"count": len(abandoned), "groups": names(abandoned)}
@@ -64,9 +66,9 @@ def _rebalancing_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
         "lag": _lag(group),
         "apart": Duration(snapshot.seen_ms - previous.seen_ms if previous else 0),
     }
-    message = "Group {group} has been rebalancing for {apart}, and reads nothing until that ends"
+    message = "Group {group} has been rebalancing for {apart} and cannot consume until that finishes"
     message += "; its lag is {lag record}." if group.unread else "."
-    advice = "It waits up to max.poll.interval.ms for a member that processes records and does not poll. Its members:"
+    advice = "A rebalance waits up to max.poll.interval.ms for members that are too busy to poll. To list the members:"
     return Finding("groups", WARNING, message, facts, advice, (_describe_members(group),))
 
 
@@ -109,25 +111,25 @@ def _lagging_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
         "lag": _lag(group),
         "behind": Duration(OLD_MS if since_ms is None else snapshot.now_ms - since_ms),
     }
-    lag = "lags behind by {lag record}; the oldest has waited for "
+    lag = "a lag of {lag record}; the oldest has been waiting for "
     lag += "{behind}." if since_ms is not None else "more than {behind}."
     older = _same_group(group, snapshot, snapshot.earlier.older)
     watch_lag = ("lag", "--group", group.group, "--interval", "10")
     if older and older.committed != group.committed:  # consumers that are not members may commit, too
-        message = f"Group {{group}} {lag}"
+        message = f"Group {{group}} has {lag}"
         return Finding(
-            "groups", WARNING, message, facts, "It makes progress. To see whether it catches up:", (watch_lag,)
+            "groups", WARNING, message, facts, "It is making progress. To see whether it is catching up:", (watch_lag,)
         )
     if not group.members:
-        message = f"Group {{group}} has no members, and {lag}"
+        message = f"Group {{group}} has no members and {lag}"
         command = ("lag", "--group", group.group, "--partitions")
         return Finding("groups", WARNING, message, facts, "Start its consumers. To see its offsets:", (command,))
     if older:
-        message = f"Group {{group}} makes no progress, and {lag}"
-        advice = "Its members commit nothing: read their logs. To see who they are:"
+        message = f"Group {{group}} is making no progress and has {lag}"
+        advice = "Its members are not committing offsets. Check their logs. To list them:"
         return Finding("groups", CRITICAL, message, facts, advice, (_describe_members(group),))
-    message = f"Group {{group}} {lag}"
-    return Finding("groups", WARNING, message, facts, "To see whether it catches up:", (watch_lag,))
+    message = f"Group {{group}} has {lag}"
+    return Finding("groups", WARNING, message, facts, "To see whether it is catching up:", (watch_lag,))
 
 
 def _describe_members(group: GroupProgress) -> tuple[str, ...]:
@@ -197,7 +199,7 @@ def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
         message = "Records have wrong timestamps, such as {at}: {topics}."
         message += " Retention deletes them within minutes." if is_deleted else ""
         advice = "Their producers send seconds, but Kafka expects milliseconds. "
-        advice += "Until that is corrected, brokers can set the timestamps:"
+        advice += "Until they are fixed, let the brokers set the timestamps:"
         change = ("--add-config", "message.timestamp.type=LogAppendTime")
         commands = tuple(alter_topic(topic, *change) for topic in sorted(newest))
         yield Finding("retention", CRITICAL if is_deleted else WARNING, message, facts, advice, commands)
@@ -211,10 +213,8 @@ def _lost_records(group: GroupProgress, rows: Iterable[UnreadPartition]) -> Iter
             "count": sum(row.start - row.committed for row in lost),
             "partitions": partition_names(TopicPartition(row.topic, row.partition) for row in lost),
         }
-        message = "Group {group} has missed {count record} that were deleted before it read them: {partitions}."
-        advice = (
-            "Raise retention.ms or retention.bytes, so that records are kept for longer than consumers may be down."
-        )
+        message = "Group {group} missed {count record}, deleted before they were consumed: {partitions}."
+        advice = "Raise retention.ms or retention.bytes to cover the longest expected consumer downtime."
         yield Finding("retention", CRITICAL if group.members else WARNING, message, facts, advice)
 
 
@@ -233,12 +233,13 @@ def _expiring_records(group: GroupProgress, rows: Iterable[UnreadPartition], sna
     deleted_at_ms, topic, retention_ms = min(expiring)
     facts: dict[str, Fact] = {"group": Name(group.group), "topic": Name(topic), "at": Timestamp(deleted_at_ms)}
     facts["left"] = Duration(max(0, deleted_at_ms - snapshot.now_ms))
-    message = "In {left}, at {at}, records of {topic} that group {group} has not read will be deleted."
+    message = "Records in {topic} that group {group} has not consumed will be deleted in {left}, at {at}."
     if deleted_at_ms <= snapshot.now_ms:
         message = (
-            "Records of {topic} that group {group} has not read are past their retention, and may be deleted any time."
+            "Records in {topic} that group {group} has not consumed are past their retention and may be deleted "
+            "at any time."
         )
-    advice = f"{'Speed up' if group.members else 'Start'} its consumers, or keep the records for longer:"
+    advice = f"{('Speed up' if group.members else 'Start')} its consumers, or increase the retention:"
     command = alter_topic(topic, "--add-config", f"retention.ms={2 * retention_ms}")
     return Finding("retention", CRITICAL, message, facts, advice, (command,))
 
@@ -263,7 +264,9 @@ def _displaced_records(
         "partition": Name(f"{topic}-{index}"),
         "left": ByteSize(bytes_left),
     }
-    message = "After another {left} in {partition}, records that group {group} has not read will be deleted."
+    message = (
+        "Records that group {group} has not consumed will be deleted once another {left} is produced to {partition}."
+    )
     return Finding("retention", WARNING, message, facts, "Start its consumers, or raise retention.bytes.")
 
 

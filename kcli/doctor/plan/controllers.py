@@ -6,7 +6,7 @@ from kcli.brokers.plan.outages import LOST_VOTER_MS, late_voters
 from kcli.doctor.model import CRITICAL, NOTE, WARNING, ClockReading, Duration, Fact, Finding, Snapshot
 
 MAX_CLOCK_DIFFERENCE_MS = 5_000  # more than between synchronized clocks, and less than typical timeouts
-USE_NTP = "Timeouts, retention and offsets by time depend on clocks: synchronize them with chrony or ntpd."
+USE_NTP = "Timeouts, retention and timestamp lookups depend on clocks. Synchronize them with chrony or ntpd."
 DESCRIBE_QUORUM = (("metadata-quorum", "describe", "--replication", "--human-readable"),)
 
 
@@ -14,7 +14,7 @@ def clocks(snapshot: Snapshot) -> Iterator[Finding]:
     difference_ms = _difference(snapshot.controller_clock) if snapshot.controller_clock else 0
     if snapshot.controller_clock and abs(difference_ms) > MAX_CLOCK_DIFFERENCE_MS:
         direction = "ahead of" if difference_ms > 0 else "behind"
-        message = f"The clock of controller {{controller}} is {{apart}} {direction} the clock of this machine."
+        message = f"The clock of controller {{controller}} is {{apart}} {direction} this machine's clock."
         facts: dict[str, Fact] = {
             "controller": snapshot.controller_clock.node,
             "apart": Duration(abs(difference_ms)),
@@ -25,9 +25,7 @@ def clocks(snapshot: Snapshot) -> Iterator[Finding]:
     ahead = {broker: ms for broker, ms in ahead.items() if ms > MAX_CLOCK_DIFFERENCE_MS}
     if ahead:
         facts = {"brokers": sorted(ahead), "apart": Duration(max(ahead.values()))}
-        message = (
-            "Timestamps that were written on {brokers broker} are up to {apart} ahead of the clock of this machine."
-        )
+        message = "Timestamps written on {brokers broker} are up to {apart} ahead of this machine's clock."
         yield Finding("clocks", WARNING, message, facts, USE_NTP)
 
 
@@ -45,8 +43,8 @@ def quorum(snapshot: Snapshot) -> Iterator[Finding]:
         return
     voters = snapshot.quorum.voters
     if late := late_controllers(snapshot):
-        message = "Down or lagging behind: {late controller}, of {voters}." + quorum_risk(snapshot)
-        advice = "Start them. To see how far each of them is:"
+        message = "Down or lagging: {late controller}, in a quorum of {voters}." + quorum_risk(snapshot)
+        advice = "Start them. To see the lag of each controller:"
         with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
         yield Finding(
             "quorum",
@@ -58,8 +56,8 @@ def quorum(snapshot: Snapshot) -> Iterator[Finding]:
             is_effect_of_dead_broker={*late} <= with_replicas - snapshot.alive,
         )
     elif len(voters) == 2:
-        message = "There are two controllers: if one of them fails, nothing in the cluster can be changed any more."
-        advice = "Three controllers survive the failure of one."
+        message = "The quorum has only two controllers. If either fails, no metadata changes are possible."
+        advice = "Three controllers tolerate one failure."
         yield Finding("quorum", NOTE, message, {"voters": 2}, advice, DESCRIBE_QUORUM)
 
 
@@ -72,16 +70,14 @@ def quorum_risk(snapshot: Snapshot) -> str:
     """A sentence to append if the quorum does not survive the failure of one more controller."""
     voters = len(snapshot.quorum.voters) if snapshot.quorum else 0
     tolerated = (voters - 1) // 2 - len(late_controllers(snapshot))
-    return " If another one fails, nothing in the cluster can be changed any more." if tolerated < 1 else ""
+    return " If another controller fails, no metadata changes are possible." if tolerated < 1 else ""
 
 
 def _no_active_controller(snapshot: Snapshot) -> Finding:
-    advice = "Start controllers until more than half of them are up and can reach one another."
+    advice = "Start controllers until a majority is up and connected."
     if not snapshot.contact_problems:
-        message = (
-            "There is no active controller: nothing can be changed, and brokers that fail now still count as alive."
-        )
+        message = "There is no active controller. No metadata changes are possible, and broker failures go undetected."
         return Finding("quorum", CRITICAL, message, {}, advice)
-    message = "There is no active controller according to {known broker}; {away broker} cannot be reached from here."
+    message = "There is no active controller according to {known broker}; this machine cannot reach {away broker}."
     facts: dict[str, Fact] = {"known": sorted(snapshot.reachable), "away": sorted(snapshot.contact_problems)}
     return Finding("quorum", CRITICAL, message, facts, advice)

@@ -12,7 +12,7 @@ ENABLE, POLICY = "errors.deadletterqueue.group.enable", "cleanup.policy"
 PREFIX, AUTO_CREATE = "errors.deadletterqueue.topic.name.prefix", "errors.deadletterqueue.auto.create.topics.enable"
 GROUP_SETTINGS, TOPIC_SETTINGS, BROKER_SETTINGS = (TOPIC_NAME, COPIES), (ENABLE, POLICY), (PREFIX, AUTO_CREATE)
 SHARE_VERSION, FIRST_LEVEL = "share.version", 2
-LOST = "Dead letters of {groups group} are lost: "
+LOST = "Dead-letter records of {groups group} are being lost: "
 ILLEGAL_CHARACTER = re.compile(r"[^a-zA-Z0-9._-]")
 MAX_NAME_LENGTH = 249
 
@@ -21,7 +21,7 @@ def dead_letters(snapshot: Snapshot) -> Iterator[Finding]:
     setups = snapshot.dead_letters
     if setups and snapshot.share_version is not None and snapshot.share_version < FIRST_LEVEL:
         facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "level": snapshot.share_version}
-        message = f"{LOST}they need {SHARE_VERSION} {FIRST_LEVEL}, and the cluster has {{level}}."
+        message = f"{LOST}they require {SHARE_VERSION} {FIRST_LEVEL}, but the cluster has {{level}}."
         command = ("features", "upgrade", "--feature", f"{SHARE_VERSION}={FIRST_LEVEL}")
         yield Finding(CHECK, WARNING, message, facts, "When all nodes run Kafka 4.4 or later:", (command,))
     by_topic: dict[str, list[DeadLetterSetup]] = {}
@@ -41,18 +41,18 @@ def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> It
         yield _wrong_name(setups, facts, max(prefixes, key=len, default=""), lacks_prefix=bool(missing_prefixes))
     elif settings is None:
         if "false" in _broker_values(snapshot, AUTO_CREATE):
-            message = f"{LOST}the topic {{topic}} does not exist, and brokers may not create it."
+            message = f"{LOST}topic {{topic}} does not exist, and brokers are not allowed to create it."
             yield Finding(CHECK, WARNING, message, facts, "Create it:", (_create_topic(topic),), fixable=True)
     else:
         if settings.get(ENABLE) == "false":
-            message = f"{LOST}the topic {{topic}} is not enabled for them."
+            message = f"{LOST}topic {{topic}} is not enabled as a DLQ."
             command = alter_topic(topic, "--add-config", f"{ENABLE}=true")
             yield Finding(CHECK, WARNING, message, facts, "If it is the right topic, enable it:", (command,))
         keyless = names(setup.group for setup in setups if not setup.copies_records)
         if keyless and "compact" in (settings.get(POLICY) or ""):
-            message = f"{LOST}the topic {{topic}} is compacted, so it refuses them, as they have no keys."
+            message = f"{LOST}topic {{topic}} is compacted and rejects them because they have no keys."
             command = alter_topic(topic, "--add-config", f"{POLICY}=delete")
-            advice = "If its records may be deleted by age:"
+            advice = "If time-based retention is acceptable for this topic:"
             yield Finding(CHECK, WARNING, message, facts | {"groups": keyless}, advice, (command,))
 
 
@@ -60,7 +60,7 @@ def _wrong_name(
     setups: Sequence[DeadLetterSetup], facts: dict[str, Fact], prefix: str, *, lacks_prefix: bool
 ) -> Finding:
     better_name = (prefix + ILLEGAL_CHARACTER.sub("-", setups[0].topic.removeprefix(prefix)))[:MAX_NAME_LENGTH]
-    reason = "the name {topic} does not begin with {prefix}." if lacks_prefix else "no topic can have the name {topic}."
+    reason = "the name {topic} does not begin with {prefix}." if lacks_prefix else "{topic} is not a valid topic name."
     changes = (
         ("configs", "--alter", "--entity-type", "groups", "--entity-name", setup.group,
          "--add-config", f"{TOPIC_NAME}={better_name}")

@@ -16,7 +16,7 @@ WHOLE_RETENTION = -2
 # The rate of a log that holds the writes of fewer seconds may be that of a burst, such as a test or an import.
 MIN_HISTORY_S = 3000
 NAMED_TOPICS = 3
-ADVICE = "Enlarge the disks, add brokers, or shorten the retention of the largest topics: {topics}."
+ADVICE = "Expand the disks, add brokers, or shorten the retention of the largest topics: {topics}."
 Sizes = Mapping[TopicPartition, int]
 
 
@@ -27,7 +27,7 @@ def capacity(snapshot: Snapshot) -> Iterator[Finding]:
     if finding := _shortage(layout, space, _full_sizes(snapshot, layout.sizes, steady_rates)):
         yield finding
     elif finding := _shortage(layout, space, _full_sizes(snapshot, layout.sizes, layout.rates)):
-        message = f"{finding.message} This rests on less than an hour of writes."
+        message = f"{finding.message} This estimate is based on less than an hour of traffic."
         yield finding._replace(message=message, is_tentative=True)
     unlimited = {
         topic
@@ -35,7 +35,7 @@ def capacity(snapshot: Snapshot) -> Iterator[Finding]:
         if rate and _limits(snapshot.topic_settings.get(topic, {})) == (-1, -1)
     }
     if unlimited:
-        message = "Without a limit of retention, these topics grow for ever; only their present size counts: {topics}."
+        message = "These topics have unlimited retention, so only their current size is counted: {topics}."
         yield Finding("capacity", NOTE, message, {"topics": names(sorted(unlimited))}, is_tentative=True)
 
 
@@ -85,15 +85,15 @@ def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> 
     facts: dict[str, Fact] = {"topics": names(topic for topic, size in topic_sizes.most_common(NAMED_TOPICS) if size)}
     if short := _short_brokers(needs, space):
         facts |= {**_need_facts(short[0], needs, space), "brokers": sorted(short), "others": sorted(short[1:])}
-        message = "At full retention, broker {broker} needs {needed} and has {space}."
+        message = "At full retention, broker {broker} needs {needed} but has {space}."
         message += " Space is also short on {others broker}." if short[1:] else ""
         return Finding("capacity", WARNING, message, facts, ADVICE)
     if space.keys() != layout.brokers.keys():
         return None
     for phrase, loss_facts, needs_after in _needs_after_losses(layout, space, sizes):
         if short := _short_brokers(needs_after, space):
-            message = f"If {phrase} is lost and its replicas are moved to the others, "
-            message += "broker {broker} needs {needed} at full retention and has {space}."
+            message = f"If {phrase} fails and its replicas are reassigned, "
+            message += "broker {broker} needs {needed} at full retention but has {space}."
             return Finding(
                 "capacity", NOTE, message, facts | loss_facts | _need_facts(short[0], needs_after, space), ADVICE
             )
@@ -130,4 +130,4 @@ def _needs_after_losses(
     for rack in racks:
         if isinstance(rack, str):
             members = {broker for broker in space if rack_of[broker] == rack}
-            yield "the rack {rack}", {"rack": Name(rack)}, needs_without(members)
+            yield "rack {rack}", {"rack": Name(rack)}, needs_without(members)

@@ -21,9 +21,9 @@ REPLICATION_OF_INTERNAL_TOPICS = {  # the setting with the replication factor th
     "__transaction_state": "transaction.state.log.replication.factor",
 }
 CONTENTS = {
-    "__consumer_offsets": "the offsets of groups",
+    "__consumer_offsets": "committed offsets",
     "__transaction_state": "open transactions",
-    "__share_group_state": "the progress of share groups",
+    "__share_group_state": "share group state",
 }
 
 
@@ -43,7 +43,7 @@ def offline(snapshot: Snapshot) -> Iterator[Finding]:
     """Partitions without a leader, by the brokers that could lead them; and those whose leader is out of reach."""
     for broker in sorted(snapshot.unreachable):
         if led := [key for key, row in snapshot.partitions if row.leader == broker]:
-            message = "The leader, broker {broker}, cannot be reached from here: {partitions}."
+            message = "The leader, broker {broker}, is unreachable from this machine: {partitions}."
             facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(led)}
             yield Finding("offline", CRITICAL, message, facts)
     causes: dict[LeaderlessPartition, list[TopicPartition]] = defaultdict(list)
@@ -62,16 +62,16 @@ def _leaderless(partitions: list[TopicPartition], cause: LeaderlessPartition, sn
     message = "No leader: {partitions}. "
     if has_failed_disk:
         message += "The logs are missing on {brokers broker}, which is alive."
-        repair = "Repair the disk, or free space on it, and restart the broker"
+        repair = "Repair the disk or free up space, then restart the broker"
     else:
         is_cut_off = {*cause.brokers} <= {*snapshot.cut_off}
         role = "which was last in sync" if cause.in_sync else "which has the replicas"
         message += f"{'Cut off' if is_cut_off else 'Not alive'}: {{brokers broker}}, {role}."
         repair = "Start one of them" if len(cause.brokers) > 1 else "Start it"
-        repair = "Repair the network to it" if is_cut_off else repair
+        repair = "Restore its network connection" if is_cut_off else repair
     if cause.has_others:
         advice = f"{repair}. If that is impossible, an unclean election makes another replica the leader. "
-        advice += "Records that this replica lacks are then lost:"
+        advice += "Records that this replica does not have will be lost:"
         election = ("leader-election", "--election-type", "unclean")
         commands = tuple((*election, "--topic", topic, "--partition", str(index)) for topic, index in partitions)
         return Finding("offline", CRITICAL, message, facts, advice, commands)
@@ -116,16 +116,16 @@ def under_replicated(snapshot: Snapshot) -> Iterator[Finding]:
     for broker, keys in sorted(out_of_sync(snapshot).items()):
         facts: dict[str, Fact] = {"broker": broker, "partitions": partition_names(keys), "count": len(keys)}
         if broker in _usable_brokers(snapshot):
-            message = "Not in sync on broker {broker}: {partitions}."
+            message = "Out of sync on broker {broker}: {partitions}."
             has_failed_disk = any(directory.error_code for directory in snapshot.directories.get(broker, ()))
-            advice = "It is catching up, or its disk or network is slow. To see how far its replicas are:"
+            advice = "It is catching up, or its disk or network is slow. To see the replica lag:"
             advice = "One of its log directories is offline:" if has_failed_disk else advice
             yield Finding("under-replicated", WARNING, message, facts, advice, LOG_DIRS)
         else:
             is_cut_off = broker in snapshot.cut_off
-            state = "cut off" if is_cut_off else "out of reach" if broker in snapshot.alive else "not alive"
-            message = f"Not in sync on broker {{broker}}, which is {state}: {{partitions}}."
-            advice = "Repair the network to it." if is_cut_off else "Start it."
+            state = "cut off" if is_cut_off else "unreachable" if broker in snapshot.alive else "not alive"
+            message = f"Out of sync on broker {{broker}}, which is {state}: {{partitions}}."
+            advice = "Restore its network connection." if is_cut_off else "Start it."
             is_dead = broker not in snapshot.alive
             yield Finding("under-replicated", WARNING, message, facts, advice, is_effect_of_dead_broker=is_dead)
 
@@ -162,21 +162,21 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
             advice = "Add replicas, or lower min.insync.replicas:"
             yield Finding("replication", CRITICAL, message, facts, advice, commands, fixable=True)
         elif factor == 1 and len(snapshot.alive) > 1:
-            message = "There is only one replica: if its broker fails, the records are lost: {topics}."
-            advice = "To see what it takes to add replicas:"
+            message = "The replication factor is 1, so a broker failure can lose data: {topics}."
+            advice = "To preview a higher replication factor:"
             yield Finding("replication", WARNING, message, facts, advice, _add_replicas(snapshot, topics))
         elif min_isr == factor > 1:
-            message = (
-                "Each restart of a broker stops writes, because all {factor} replicas have to be in sync: {topics}."
-            )
+            message = "Every broker restart blocks producers, because all {factor} replicas must be in sync: {topics}."
             if factor >= SAFE_FACTOR:
                 commands = _set_min_isr(topics, factor - 1)
                 yield Finding("replication", WARNING, message, facts, None, commands, fixable=True)
             elif _count_registered(snapshot) > factor:  # lowering min.insync.replicas to 1 would risk losing records
-                advice = "To see what it takes to add a third replica:"
+                advice = "To preview a replication factor of 3:"
                 yield Finding("replication", WARNING, message, facts, advice, _add_replicas(snapshot, topics))
             else:
-                yield Finding("replication", WARNING, message, facts, "Add a third broker, and a replica there.")
+                yield Finding(
+                    "replication", WARNING, message, facts, "Add a third broker, then increase the replication factor."
+                )
 
 
 def internal(snapshot: Snapshot) -> Iterator[Finding]:
@@ -184,7 +184,7 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
     existing = {topic.topic.name: topic for topic in snapshot.topics or ()}
     unsafe = sorted(name for name, topic in existing.items() if topic.topic.internal and _has_one_replica(topic))
     if unsafe and len(snapshot.alive) > 1:
-        message = "There is only one replica: if its broker fails, {losses} are lost: {topics}."
+        message = "The replication factor is 1, so a broker failure can lose {losses}: {topics}."
         contents = [CONTENTS.get(topic, "its records") for topic in unsafe]
         facts: dict[str, Fact] = {"topics": names(unsafe), "losses": contents}
         commands = tuple((*command, "--yes") for command in _add_replicas(snapshot, unsafe))
@@ -198,7 +198,9 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
             is_for_groups = topic == "__consumer_offsets"
             message = f"{'Groups' if is_for_groups else 'Transactions'} do not work: "
             message += "{topic} needs {factor broker}, but the cluster has only {brokers}."
-            advice = "Start the others. If there are none, set {setting}={brokers} in server.properties, and restart."
+            advice = (
+                "Start the other brokers. If there are none, set {setting}={brokers} in server.properties and restart."
+            )
             yield Finding("internal-topics", CRITICAL if is_for_groups else NOTE, message, facts, advice)
 
 

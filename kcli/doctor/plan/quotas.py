@@ -6,7 +6,7 @@ from kcli.client.model.quotas import Entity
 from kcli.doctor.model import NOTE, ByteSize, Fact, Finding, Name, Snapshot
 
 SMALL = 100_000  # bytes per second: after a batch of 1 MB, which clients may send, a client waits for 10 s
-RATES = {"producer_byte_rate": "Writes", "consumer_byte_rate": "Reads"}
+RATES = {"producer_byte_rate": "Producers", "consumer_byte_rate": "Consumers"}
 ENTITY_TYPES = {"user": "users", "client-id": "clients"}
 
 

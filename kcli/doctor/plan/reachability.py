@@ -31,11 +31,11 @@ def names(snapshot: Snapshot) -> Iterator[Finding]:
     for address, problem in snapshot.addresses.items():
         if problem and problem.kind == NO_NAME:
             severity = WARNING if snapshot.cluster else CRITICAL
-            message = "You connect to {address}, but this host name does not resolve here."
+            message = "The hostname of bootstrap server {address} does not resolve."
             advice = "Correct --bootstrap-server or the context, or add the name to DNS or /etc/hosts."
             yield Finding("names", severity, message, {"address": address}, advice)
     for broker in _brokers_with(NO_NAME, snapshot):
-        message = "Broker {broker} tells clients to connect to {address}, but this host name does not resolve here."
+        message = "Broker {broker} advertises {address}, but that hostname does not resolve on this machine."
         yield _wrong_advertised_address("names", message, broker, snapshot)
 
 
@@ -46,22 +46,28 @@ def listeners(snapshot: Snapshot) -> Iterator[Finding]:
     for address, problem in snapshot.addresses.items():
         if problem and problem.kind in (NO_ANSWER, TOO_SLOW) and address not in reported:
             if snapshot.cluster:
-                message = "Nothing answers at {address}, one of the addresses that you connect to."
+                message = "Bootstrap server {address} does not respond."
                 yield Finding(
-                    "listeners", WARNING, message, {"address": address}, "Start that broker, or leave it out."
+                    "listeners",
+                    WARNING,
+                    message,
+                    {"address": address},
+                    "Start that broker, or remove it from the bootstrap servers.",
                 )
             else:
                 yield _original_error("listeners", "{reason}.", problem, {"address": address})
     if len({cluster for cluster in snapshot.clusters.values() if cluster is not None}) > 1:
-        message = "The addresses that you connect to belong to different clusters: {clusters}"
+        message = "The bootstrap servers belong to different clusters: {clusters}"
         clusters = [f"{address} of {cluster}" for address, cluster in snapshot.clusters.items()]
-        yield Finding("listeners", CRITICAL, message, {"clusters": clusters}, "Use addresses of only one cluster.")
+        yield Finding(
+            "listeners", CRITICAL, message, {"clusters": clusters}, "Use bootstrap servers from a single cluster."
+        )
     for broker in _brokers_with(NO_ANSWER, snapshot):
-        message = "Broker {broker} tells clients to connect to {address}, but does not answer there."
+        message = "Broker {broker} advertises {address}, but does not respond there."
         yield _wrong_advertised_address("listeners", message, broker, snapshot)
     for broker in _brokers_with(TOO_SLOW, snapshot):
-        message = "Broker {broker} is alive, but did not answer in time at {address}."
-        advice = "It is very busy, or something such as a firewall drops the packets."
+        message = "Broker {broker} is alive, but the request to {address} timed out."
+        advice = "It may be overloaded, or a firewall may be dropping packets."
         yield Finding("listeners", WARNING, message, {"broker": broker.id, "address": _address(broker)}, advice)
 
 
@@ -70,15 +76,14 @@ def _wrong_advertised_address(check: str, message: str, broker: Broker, snapshot
     working_address = next((address for address, problem in snapshot.addresses.items() if problem is None), None)
     if working_address is not None and len(snapshot.alive) == 1:  # the only broker: so it is the one that answered
         facts["setting"] = f"advertised.listeners={snapshot.protocol}://{working_address}"
-        advice = "Set {setting} in its server.properties, and restart it. Clients on other machines need an address "
-        advice += "that they can reach, too."
+        advice = "Set {setting} in its server.properties and restart it. "
+        advice += "Remote clients need an address that is reachable from their machines."
         return Finding(check, CRITICAL, message, facts, advice)
-    advice = "Start it. If it is running, set its advertised.listeners to an address that can be reached from here."
+    advice = "Start it. If it is already running, set advertised.listeners to an address that this machine can reach."
     if broker.host.startswith(LOOPBACK) and working_address and not working_address.startswith(LOOPBACK):
         advice = (
-            "This address is each client's own machine. Set advertised.listeners in the broker's server.properties "
+            "This is a loopback address. Set advertised.listeners in its server.properties to the broker's hostname."
         )
-        advice += "to the name of its host."
     return Finding(check, CRITICAL, message, facts, advice)
 
 
@@ -90,15 +95,17 @@ def login(snapshot: Snapshot) -> Iterator[Finding]:
         if problem.kind == NO_LOGIN:
             places_by_problem.setdefault(problem, []).append(place)
     for problem, places in places_by_problem.items():
-        message = "The login fails at {places}, though other brokers accept it: {reason}."
-        message = message if snapshot.reachable else "The login fails: {reason}."
+        message = "Authentication fails at {places} but succeeds on other brokers: {reason}."
+        message = message if snapshot.reachable else "Authentication fails: {reason}."
         yield _original_error("login", message, problem, {"places": places})
     for broker, expiry_ms in snapshot.certificates.items():
         if expiry_ms - snapshot.now_ms < EXPIRES_SOON_MS:
             facts: dict[str, Fact] = {"broker": broker, "until": Timestamp(expiry_ms)}
             message = "The certificate of broker {broker} expires at {until}; after that, clients cannot connect."
             severity = CRITICAL if expiry_ms - snapshot.now_ms < DAY_MS else WARNING
-            yield Finding("login", severity, message, facts, "Renew it, and set ssl.keystore.location to the new one.")
+            yield Finding(
+                "login", severity, message, facts, "Renew it, and point ssl.keystore.location to the new keystore."
+            )
 
 
 def _original_error(check: str, message: str, problem: ConnectionProblem, facts: Mapping[str, Fact]) -> Finding:
@@ -122,17 +129,17 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
             facts |= {"partitions": partition_names(unsynced[broker]), "count": len(unsynced[broker])}
             effects += " It is out of sync in {count partition}."
         if broker in with_replicas and broker in late_controllers(snapshot):
-            effects += " It is a controller, too." + quorum_risk(snapshot)
+            effects += " It is also a controller." + quorum_risk(snapshot)
         if broker in snapshot.cut_off:
             facts["others"] = sorted(snapshot.reachable)
-            message = "Broker {broker} is cut off from {others broker}: it answers here, but for them it is dead."
-            advice = "Repair the network between them. If the broker has just been started, wait a moment."
+            message = "Broker {broker} is cut off from {others broker}: it responds, but they consider it down."
+            advice = "Check the network between them. If the broker has just started, wait a moment."
             yield Finding("brokers", severity, message + effects, facts, advice)
         elif broker in with_replicas:
-            message = "Broker {broker} is not alive, and has replicas."
+            message = "Broker {broker} is down and has replicas."
             yield Finding("brokers", severity, message + effects, facts, *_dead_broker_remedy(broker, snapshot))
         else:
-            message = "Broker {broker} is registered, but not alive; it has no replicas."
+            message = "Broker {broker} is registered but down. It has no replicas."
             command = ("cluster", "unregister", "--id", str(broker))
             yield Finding("brokers", NOTE, message, facts, "Start it, or remove it from the cluster:", (command,))
 
@@ -141,8 +148,8 @@ def _dead_broker_remedy(broker: int, snapshot: Snapshot) -> tuple[str, tuple[tup
     """The advice and its commands. The first one is harmless, since that is the one that gets pasted."""
     if broker in snapshot.start_commands:
         return "Start it:", (snapshot.start_commands[broker],)
-    advice = "Start it. The first command shows what is affected. Only if the broker is permanently lost, the second "
-    advice += "plans to move its replicas:"
+    advice = "Start it. The first command lists the affected partitions. Use the second, which plans to move its "
+    advice += "replicas, only if the broker has failed permanently:"
     affected = ("topics", "describe", "--under-replicated-partitions", "--unavailable-partitions")
     return advice, (affected, ("reassign", "drain", str(broker)))
 
@@ -154,8 +161,10 @@ def versions(snapshot: Snapshot) -> Iterator[Finding]:
     if len(brokers_by_apis) > 1:
         oldest, *newer = (brokers_by_apis[apis] for apis in sorted(brokers_by_apis, key=_newness))
         facts: dict[str, Fact] = {"older": oldest, "others": [broker for brokers in newer for broker in brokers]}
-        message = "The software of {older broker} is older than that of {others broker}, or different."
-        advice = "Finish the upgrade. To see which requests each broker supports:"
+        message = (
+            "The Kafka version on {older broker} is older than, or different from, the version on {others broker}."
+        )
+        advice = "Finish the upgrade. To see the API versions of each broker:"
         yield Finding("versions", WARNING, message, facts, advice, (("broker-api-versions",),))
 
 

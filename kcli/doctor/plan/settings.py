@@ -42,19 +42,19 @@ TOPIC_RULES = (
     SettingRule(
         lambda name, values: name == OFFSETS_TOPIC and "delete" in (values.get(POLICY) or ""),
         CRITICAL,
-        "Groups lose their offsets, because these are deleted by age: {them}.",
+        "Consumer groups can lose their committed offsets to time-based retention: {them}.",
         change=("--add-config", f"{POLICY}=compact"),
     ),
     SettingRule(
         lambda _, values: values.get(UNCLEAN) == "true",
         WARNING,
-        f"Leader elections may lose records, because of {UNCLEAN}=true: {{them}}.",
+        f"Leader elections can lose data because {UNCLEAN}=true: {{them}}.",
         change=("--add-config", f"{UNCLEAN}=false"),
     ),
     SettingRule(
         lambda _, values: _number(values, FLUSH, NO_LIMIT) < MIN_FLUSH_MESSAGES,
         NOTE,
-        f"Writes wait for the disk, because {FLUSH} is low; replicas keep records safe without it: {{them}}.",
+        (f"A low {FLUSH} makes producers wait for fsync, although replication already provides durability: {{them}}."),
         change=("--delete-config", FLUSH),
     ),
     SettingRule(
@@ -63,7 +63,7 @@ TOPIC_RULES = (
             and _number(values, "retention.bytes", NO_LIMIT) < _number(values, "segment.bytes", 0)
         ),
         NOTE,
-        "More is kept than retention.bytes, because at least one segment is always kept: {them}.",
+        "Partitions can exceed retention.bytes, because at least one segment is always retained: {them}.",
         "Lower segment.bytes as well.",
     ),
 )
@@ -71,7 +71,7 @@ BROKER_RULES = (
     SettingRule(
         lambda _, values: _number(values, "offsets.retention.minutes", NO_LIMIT) < DAY_MINUTES,
         WARNING,
-        "Groups that are down for less than a day lose their offsets: {them broker}.",
+        "Consumer groups lose their offsets after less than a day of downtime: {them broker}.",
         "Raise offsets.retention.minutes in server.properties; the default is 7 days.",
     ),
     SettingRule(
@@ -119,8 +119,8 @@ def settings(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _differences(snapshot.broker_settings)
     paths = {directory.path for directories in snapshot.directories.values() for directory in directories}
     if temporary := sorted(path for path in paths if path.startswith("/tmp/")):
-        message = "Records are stored below /tmp, which many systems empty at startup: {directories}."
-        advice = "Stop the broker, move the files to a permanent place, and set log.dirs to it."
+        message = "Log directories are under /tmp, which many systems clear at startup: {directories}."
+        advice = "Stop the broker, move the files to a permanent location, and update log.dirs."
         yield Finding("settings", WARNING, message, {"directories": temporary}, advice)
 
 
@@ -132,7 +132,7 @@ def _differences(broker_settings: Mapping[int, Mapping[str, Setting]]) -> Iterat
             if value is not None:
                 brokers_by_value[value].append(broker)
         if len(brokers_by_value) > 1:
-            message = "{setting} differs between brokers, so it changes with the leader: {values}."
+            message = "{setting} differs between brokers, so its effective value depends on the leader: {values}."
             values = [f"{value} on {', '.join(map(str, brokers))}" for value, brokers in brokers_by_value.items()]
             commands = tuple(
                 (
@@ -150,7 +150,7 @@ def _differences(broker_settings: Mapping[int, Mapping[str, Setting]]) -> Iterat
             )
             advice = "Set the same value on all brokers in server.properties."
             if commands:
-                advice = "It was changed at run time for single brokers. To remove these changes:"
+                advice = "Some brokers override it with a dynamic config. To remove the overrides:"
             yield Finding("settings", WARNING, message, {"setting": name, "values": values}, advice, commands)
 
 

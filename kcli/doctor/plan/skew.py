@@ -20,12 +20,12 @@ MAX_COUNT_SPREAD, MAX_COUNT_DIFFERENCE = 0.3, 10
 # For each load: an excess that is not worth a reassignment, in bytes or bytes per second, and the message.
 LOADS = {
     "disk": (50_000_000, "Broker {broker} stores {load}; its fair share is {share}."),
-    "traffic": (500_000, "Broker {broker} takes in {load}/s; its fair share is {share}/s."),
-    "leader traffic": (500_000, "Broker {broker} leads partitions that take in {load}/s; its fair share is {share}/s."),
+    "traffic": (500_000, "Broker {broker} receives {load}/s; its fair share is {share}/s."),
+    "leader traffic": (500_000, "Broker {broker} leads partitions that receive {load}/s; its fair share is {share}/s."),
 }
 # Up to this size the planner is asked whether it can help. Above it that takes long, and it nearly always can.
 MAX_PLANNED_PARTITIONS = 500
-BALANCE_ADVICE, BALANCE = "To see what a better balance would copy:", ("reassign", "balance")
+BALANCE_ADVICE, BALANCE = "To preview a rebalance:", ("reassign", "balance")
 BALANCE_LEADERS = ("reassign", "balance", "--leaders-only", "--yes")
 
 
@@ -65,12 +65,12 @@ def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
         layout.open_brokers, measured.replicas.count_spread, (broker for row in replica_lists for broker in row)
     )
     if facts and can_improve(lambda skew: skew.replicas.count_spread):
-        message = "More than a fair share of replicas is on {brokers broker}: {most}, while other brokers have {least}."
+        message = "Too many replicas are on {brokers broker}: {most}, while other brokers have {least}."
         yield Finding("skew", NOTE, message, facts, BALANCE_ADVICE, (BALANCE,))
     leaders = layout.open_brokers - layout.policy.demoted
     facts = _uneven_counts(leaders, measured.leaders.count_spread, (row[0] for row in replica_lists if row))
     if facts and can_improve(lambda skew: skew.leaders.count_spread, leaders_only=True):
-        message = "More than a fair share of leaders is on {brokers broker}: {most}, while other brokers have {least}."
+        message = "Too many leaders are on {brokers broker}: {most}, while other brokers have {least}."
         yield Finding("skew", NOTE, message, facts, None, (BALANCE_LEADERS,), fixable=True)
 
 

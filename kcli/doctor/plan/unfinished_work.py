@@ -48,13 +48,13 @@ def throttles(snapshot: Snapshot) -> Iterator[Finding]:
         settings[ConfigResource("broker", str(broker))] = tuple(broker_settings.values())
     configs = throttle_configs(settings)
     if own := throttle_claims.left_behind(snapshot.throttle_owners, configs):
-        message = "A finished reassignment has left throttles, which slow down replication: "
+        message = "A finished reassignment left throttles behind, which slow down replication "
         yield _throttles(message, throttle_claims.places(own), None, (*UNTHROTTLE, "--leftovers"))._replace(
             fixable=True
         )
     if others := [key for key in configs.keys() - {*own} if configs[key]]:
-        message = "Replication is throttled although no partition moves: "
-        advice = "This machine's journal does not have these throttles, so they may be intended. To clear all:"
+        message = "No reassignment is in progress, but replication is throttled "
+        advice = "These throttles are not in the local journal, so they may be intentional. To clear them all:"
         yield _throttles(message, throttle_claims.places(others), advice, UNTHROTTLE)
 
 
@@ -67,7 +67,7 @@ def _throttles(start: str, throttled: LeftoverThrottles, advice: str | None, com
 def transactions(snapshot: Snapshot) -> Iterator[Finding]:
     """Open transactions hold up readers of committed records, and log compaction."""
     if hanging := snapshot.hanging_transactions:
-        message = "Hanging transactions, open for up to {oldest}, hold up readers of committed records: {partitions}."
+        message = "Hanging transactions, open for up to {oldest}, are blocking read_committed consumers: {partitions}."
         facts: dict[str, Fact] = {
             "oldest": Duration(max(transaction.minutes for transaction in hanging) * MINUTE_MS),
             "partitions": partition_names(
@@ -100,14 +100,14 @@ def _open_transaction(transaction: BlockingTransaction, *, is_idle: bool) -> Fin
         "left": Duration(transaction.left_ms),
     }
     message = "Transaction {transaction} has been open for {open}. "
-    message += "Readers of committed records have to wait for {records record}: {partitions}."
+    message += "It withholds {records record} from read_committed consumers: {partitions}."
     end = (
         "It times out in {left}."
         if transaction.left_ms
         else "It has timed out, but its coordinator has not ended it yet."
     )
     if not is_idle:
-        return Finding("transactions", NOTE, message, facts, f"Its producer is still writing. {end}")
-    advice = f"Its producer has written nothing for {{quiet}}. {end} To abort it now, which discards its records:"
+        return Finding("transactions", NOTE, message, facts, f"Its producer is still active. {end}")
+    advice = f"Its producer has been idle for {{quiet}}. {end} To abort it now and discard its records:"
     command = ("transactions", "forceTerminateTransaction", "--transactionalId", transaction.id)
     return Finding("transactions", WARNING, message, facts, advice, (command,))

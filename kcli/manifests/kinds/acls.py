@@ -22,10 +22,10 @@ class Acls(Kind):
     noun = "acl"
     scope_keys = (USERS,)
     activities: ClassVar = {
-        Step.DENY: "Adding ACLs that deny",
+        Step.DENY: "Adding DENY ACLs",
         Step.GRANT: "Granting access",
         Step.REVOKE: "Revoking access",
-        Step.REMOVE_DENIALS: "Removing ACLs that deny",
+        Step.REMOVE_DENIALS: "Removing DENY ACLs",
     }
     fields_are_added = True
 
@@ -60,7 +60,9 @@ class Acls(Kind):
             if acl_sentences.is_expressible(acl):
                 sentences.setdefault(acl.entry.principal, {})[acl_sentences.sentence_of(acl)] = GRANTED
             else:
-                query.omitted.append(f"{acl.entry.principal} has an ACL for {acl.pattern.name} that kcli does not know")
+                query.omitted.append(
+                    f"{acl.entry.principal} has an ACL for {acl.pattern.name} that kcli does not support"
+                )
         return sentences
 
     def step(self, field: str, old: str | None, new: str | None) -> Step:
@@ -95,7 +97,7 @@ def _why_useless(acl: Acl) -> str | None:
     if acl.entry.operation not in ("ALL", *OPERATIONS[resource_type]):
         return f"a {resource_type} has no operation {acl.entry.operation}"
     if resource_type == "TOPIC" and name != EVERY and not re.fullmatch(r"[a-zA-Z0-9._-]+", name):
-        return "no topic can have such a name"
+        return "this is not a valid topic name"
     if host != EVERY and "/" not in host and address(host) != host:
         return f"brokers compare the text of addresses{f': write {address(host)}' if address(host) else ', not names'}"
     return None

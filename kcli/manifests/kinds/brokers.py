@@ -20,7 +20,7 @@ class Brokers(SettingsKind):
     noun = "broker"
     scope_keys = (BROKERS,)
     settings_step = Step.BROKER_SETTINGS
-    activities: ClassVar = {Step.BROKER_SETTINGS: "Changing settings of brokers"}
+    activities: ClassVar = {Step.BROKER_SETTINGS: "Changing broker configs"}
     validated_steps = (Step.BROKER_SETTINGS,)
 
     def config_resource(self, name: str) -> ConfigResource:
@@ -31,7 +31,7 @@ class Brokers(SettingsKind):
 
     def read_file(self, reader: NodeReader, node: Node, path: Path) -> Values:
         if path[-1] != ALL_BROKERS and not BROKER_ID.fullmatch(path[-1]):
-            reader.report(node, path, f"the names here are ids of brokers, and '{ALL_BROKERS}' for all of them")
+            reader.report(node, path, f"expected a broker id, or '{ALL_BROKERS}' for all brokers")
             return {}
         return super().read_file(reader, node, path)
 

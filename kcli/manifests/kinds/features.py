@@ -51,13 +51,10 @@ class Features(Kind):
     def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
         for feature, old, new in replaced_values(change):
             if int(new) < int(old):
-                yield (
-                    f"{feature} is at level {old}, and going down to {new} may lose metadata. "
-                    "Use kcli features downgrade."
-                )
+                yield (f"{feature} is at level {old}; level {new} may lose metadata. Use kcli features downgrade.")
 
     def why_permanent(self, field: str, old: str | None) -> str:
-        return f"level {old} of {field}; going down may lose metadata, and is left to kcli features downgrade"
+        return f"level {old} of {field}; a downgrade may lose metadata and requires kcli features downgrade"
 
     def send(self, admin: Admin, batch: Batch) -> Refusals:
         (change,) = batch.changes

@@ -16,7 +16,7 @@ class Groups(SettingsKind):
     noun = "group"
     scope_keys = (GROUPS,)
     settings_step = Step.GROUP_SETTINGS
-    activities: ClassVar = {Step.GROUP_SETTINGS: "Changing settings of groups"}
+    activities: ClassVar = {Step.GROUP_SETTINGS: "Changing group configs"}
     validated_steps = (Step.GROUP_SETTINGS,)
 
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
@@ -26,7 +26,7 @@ class Groups(SettingsKind):
             except Refused as refused:
                 if refused.code != ErrorCode.UNSUPPORTED_VERSION:
                     raise
-            query.omitted.append("these brokers cannot list the groups that have settings")
+            query.omitted.append("these brokers cannot list the groups that have configs")
             return ()
 
         return self.read_settings(admin, query, self.select(query, groups_with_settings))

@@ -143,7 +143,7 @@ class Kind(ABC):
         for key, node in reader.mapping(document.get(self.section), (self.section,)).items():
             name, path = self.name_of(key), (self.section, key)
             if not key or len(key.encode(errors="replace")) > MAX_NAME_BYTES:
-                reader.report(node, (self.section,), f"a name has between 1 and {MAX_NAME_BYTES} bytes")
+                reader.report(node, (self.section,), f"a name must be between 1 and {MAX_NAME_BYTES} bytes long")
             elif problem := self.name_problem(name) or self._scope_problem(scope, name):
                 reader.report(node, path, problem)
             resources[Resource(self.section, name)] = self.read_file(reader, node, path)
@@ -160,7 +160,7 @@ class Kind(ABC):
         scope_key, owner = self.owner(name)
         if scope_key not in scope and scope_key not in (TOPICS, USERS):
             return None
-        return f"{owner} is outside of what this file manages. Add it to manages.{scope_key}."
+        return f"{owner} is outside the scope of this file. Add it to manages.{scope_key}."
 
     # Plans
 

@@ -60,7 +60,7 @@ class Quotas(Kind):
 
         def exact(name: str, text: str) -> str:
             if name not in known:
-                raise ValueError(f"unknown quota. Known: {', '.join(sorted(map(self.short_field, known)))}.")
+                raise ValueError(f"unknown quota. Valid quotas: {', '.join(sorted(map(self.short_field, known)))}.")
             return exact_quota(name, text)
 
         return reader.fields(node, path, exact)
@@ -91,7 +91,7 @@ def parse_entity(key: str) -> Entity:
     parts = {entity_type: None if word == DEFAULT_ENTITY else unquote(word) for entity_type, word in rows}
     entity_types = tuple(entity_type for entity_type in (USER, CLIENT, IP) if entity_type in parts)
     if ENTITY_PART.sub("", key) or len(rows) > len(parts) or entity_types not in ENTITY_TYPES:
-        raise ValueError("write a user's name, client-id=NAME, user=NAME client-id=NAME, or ip=ADDRESS")
+        raise ValueError("expected a user name, client-id=NAME, user=NAME client-id=NAME, or ip=ADDRESS")
     return tuple((entity_type, parts[entity_type]) for entity_type in entity_types)
 
 

@@ -61,17 +61,17 @@ class SettingsKind(Kind):
     def exact_field(self, catalog: Catalog, name: str, text: str) -> str:
         """The exact value of a field. Raises ValueError: a manifest cannot have this field, or this value."""
         if name == ID:
-            raise ValueError("this is not a setting")
+            raise ValueError("this is not a valid config name")
         if name in THROTTLES:
-            raise ValueError("throttles belong to a running reassignment. Use apply --throttle.")
+            raise ValueError("throttles are managed by reassignments. Use apply --throttle.")
         setting_type = catalog.types[self.section].get(name)
         if setting_type == "password" or name.endswith((".password", ".jaas.config", ".keystore.key", ".secret")):
-            raise ValueError("brokers do not report secret settings, so they cannot be compared. Use kcli configs.")
+            raise ValueError("brokers do not report sensitive configs, so they cannot be compared. Use kcli configs.")
         return values.exact_setting(name, text, setting_type)
 
     def unknown_setting(self, catalog: Catalog, name: str) -> tuple[str, Severity]:
         """The message about a setting that Apache Kafka lacks. It is more serious if a known name is similar."""
-        message = "Apache Kafka has no such setting."
+        message = "Apache Kafka has no such config."
         advice = _cached_advice(name, (*catalog.types[self.section], *self.other_fields))
         return (f"{message} {advice}", Severity.DOUBT) if advice else (message, Severity.WARNING)
 
@@ -94,7 +94,7 @@ class SettingsKind(Kind):
             if setting.source != source or setting.name in THROTTLES:
                 continue
             if setting.value is None:
-                query.omitted.append(f"{self.title(name)}: {setting.name} is secret")
+                query.omitted.append(f"{self.title(name)}: {setting.name} is sensitive")
                 continue
             own[setting.name] = setting.value
             # Another broker may have another type for this setting. Then its text is compared.

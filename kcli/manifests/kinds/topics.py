@@ -54,7 +54,7 @@ class Topics(SettingsKind):
     activities: ClassVar = {
         Step.CREATE_TOPICS: "Creating topics",
         Step.ADD_REPLICAS: "Adding replicas",
-        Step.TOPIC_SETTINGS: "Changing settings of topics",
+        Step.TOPIC_SETTINGS: "Changing topic configs",
         Step.REMOVE_REPLICAS: "Removing replicas",
         Step.ADD_PARTITIONS: "Adding partitions",
         Step.DELETE_TOPICS: "Deleting topics",
@@ -69,9 +69,9 @@ class Topics(SettingsKind):
 
     def name_problem(self, name: str) -> str | None:
         if not TOPIC_NAME.fullmatch(name):
-            return "a topic's name has up to 249 ASCII letters, digits, '.', '_' and '-'"
+            return "a topic name may contain up to 249 ASCII letters, digits, '.', '_' and '-'"
         if name.startswith(RESERVED_PREFIX):
-            return "topics that begin with __ belong to the brokers; change them with kcli configs"
+            return "topics that begin with __ are internal; change them with kcli configs"
         return None
 
     def read_section(self, reader: NodeReader, document: Mapping[str, Node], scope: Scope | None) -> State:
@@ -100,7 +100,7 @@ class Topics(SettingsKind):
             value = path[-1] if rule.field == rules.NAME else fields.get(rule.field)
             if not rules.is_met(rule, value):
                 shown = "not set" if value is None else self.short_value(rule.field, value)
-                message = f"it is {shown}, and {source.file}, line {source.line} requires {rule.text}"
+                message = f"the value is {shown}, but {source.file}, line {source.line} requires {rule.text}"
                 reader.report(own_nodes.get(rule.field, node), (*path, rule.field), message, Severity.BROKEN_RULE)
         if MIN_ISR in fields and REPLICAS in fields and int(fields[MIN_ISR]) > int(fields[REPLICAS]):
             message = f"{MIN_ISR} is larger than its {fields[REPLICAS]} replica(s): producers with acks=all may fail"
@@ -155,13 +155,13 @@ class Topics(SettingsKind):
         for field, old, new in replaced_values(change):
             if field == PARTITIONS and int(new) < int(old):
                 yield (
-                    f"{self.title(change.resource.name)} has {old} partitions, and cannot get {new}: Kafka never "
-                    f"removes partitions, since their records would be lost. Write {old}, or move to a new topic."
+                    f"{self.title(change.resource.name)} has {old} partitions and cannot be reduced to {new}: "
+                    f"Kafka cannot remove partitions. Specify {old}, or migrate to a new topic."
                 )
 
     def why_permanent(self, field: str, old: str | None) -> str | None:
         if field == PARTITIONS:
-            return f"its former {old} partition(s), since Kafka never removes partitions"
+            return f"its previous {old} partition(s), because Kafka cannot remove partitions"
         if field == REPLICAS and RANGE in (old or ""):
             return f"its partitions had different numbers of replicas, {old}; see kcli reassign rollback"
         return None

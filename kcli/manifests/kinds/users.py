@@ -36,10 +36,12 @@ class Users(Kind):
             parts = reader.known_entries(child, here, ("password", "iterations")) if is_long else {"password": child}
             password, count = parts.get("password"), parts.get("iterations")
             if password is None or not isinstance(password.value, str):
-                reader.report(child, here, 'a password is expected here: "${NAME}" or "@/path/of/a/file"')
+                reader.report(child, here, 'expected a password reference: "${NAME}" or "@/path/to/file"')
                 continue
             if "${" not in password.value and not (password.value.startswith("@") and "/" in password.value):
-                reader.report(child, here, 'the password is in the file. Write "${NAME}" instead.', Severity.WARNING)
+                reader.report(
+                    child, here, 'the file contains a plaintext password. Use "${NAME}" instead.', Severity.WARNING
+                )
             reader.passwords[path[-1], mechanism] = password
             try:
                 iterations[mechanism] = _exact_iterations(count)
@@ -70,8 +72,8 @@ class Users(Kind):
     def why_refused(self, change: Change, *, set_passwords: bool) -> Iterator[str]:
         for mechanism, old, new in () if set_passwords else replaced_values(change):
             yield (
-                f"{self.title(change.resource.name)} has {old} iterations for {mechanism}, not {new}. Changing them "
-                "sets the password again: add --set-passwords."
+                f"{self.title(change.resource.name)} has {old} iterations for {mechanism}, not {new}. Changing "
+                "them resets the password, so add --set-passwords."
             )
 
     def send(self, admin: Admin, batch: Batch) -> Refusals:

@@ -19,7 +19,7 @@ ALLOW, DENY, LITERAL, PREFIXED = "ALLOW", "DENY", "LITERAL", "PREFIXED"
 USUAL_OPERATION = {"GROUP": "READ", "TRANSACTIONAL_ID": "WRITE"}
 ALL_OPERATIONS = tuple(dict.fromkeys(["ALL", *(name for names in OPERATIONS.values() for name in names)]))
 WORD = re.compile(rf'{QUOTED}\*?(?!\S)|[^\s"]+(?!\S)')
-FORM = "Write e.g. 'read orders.*', 'read+write topic audit from 10.0.0.7', 'group billing', 'deny alter cluster'."
+FORM = "Examples: 'read orders.*', 'read+write topic audit from 10.0.0.7', 'group billing', 'deny alter cluster'."
 CACHED = 1 << 16
 
 
@@ -70,12 +70,14 @@ def _parse(sentence: str) -> tuple[ResourcePattern, tuple[str, ...], str, str]:
     operations = tuple(map(operation_of, re.split("[+,]", words[0])))
     if len(words) == 3:
         if second_kind is None:
-            raise ValueError(f"'{words[1]}' is not a type of resource: {', '.join(map(_word, OPERATIONS))}. {FORM}")
+            raise ValueError(f"'{words[1]}' is not a resource type: {', '.join(map(_word, OPERATIONS))}. {FORM}")
         return _pattern(second_kind, words[2]), operations, host, permission
     if second_kind == "CLUSTER":
         return ResourcePattern(second_kind, CLUSTER, LITERAL), operations, host, permission
     if second_kind is not None:
-        raise ValueError(f"'{sentence}' lacks a name. For a topic of this name: {words[0]} topic {words[1]}")
+        raise ValueError(
+            f"'{sentence}' has no resource name. For a topic with this name, use: {words[0]} topic {words[1]}"
+        )
     return _pattern("TOPIC", words[1]), operations, host, permission
 
 
@@ -84,9 +86,9 @@ def _pattern(kind: str, word: str) -> ResourcePattern:
         return ResourcePattern(kind, EVERY, LITERAL)
     name = word.removesuffix("*")
     if "*" in name and not name.startswith('"'):
-        raise ValueError(f"'{word}': ACLs know only prefixes, so a star can only be at the end")
+        raise ValueError(f"'{word}': ACLs support only prefixes, so * must be at the end")
     if not unquote(name):
-        raise ValueError("the name of a resource cannot be empty")
+        raise ValueError("a resource name cannot be empty")
     return ResourcePattern(kind, unquote(name), LITERAL if name == word else PREFIXED)
 
 

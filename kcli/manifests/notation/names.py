@@ -27,7 +27,7 @@ def unquote(word: str) -> str:
         # Half of a surrogate pair could not be sent.
         name.encode()
     except ValueError:
-        raise ValueError(f"{word} is not a text in the quotes of JSON") from None
+        raise ValueError(f"{word} is not a valid JSON string") from None
     return name
 
 

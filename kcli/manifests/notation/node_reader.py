@@ -37,7 +37,7 @@ class NodeReader:
             return {}
         if isinstance(node.value, Mapping):
             return node.value
-        self.report(node, path, "names with values are expected here: {name: value}")
+        self.report(node, path, "expected a mapping: {name: value}")
         return {}
 
     def known_entries(self, node: Node, path: Path, known: Sequence[str]) -> Mapping[str, Node]:
@@ -45,17 +45,17 @@ class NodeReader:
         children = self.mapping(node, path)
         for key, child in children.items():
             if key not in known and (path or not key.startswith(EXTENSION_PREFIX)):
-                advice = did_you_mean(key, known) or f"Known: {', '.join(known)}."
+                advice = did_you_mean(key, known) or f"Valid keys: {', '.join(known)}."
                 if not path and key in ("apiVersion", "meta", "projects", "services"):
                     advice = "'kcli manifest import' converts the files of other tools."
                 # A misplaced password may look like a name.
                 shown_key = "..." if path[:1] == (USERS,) else key
-                self.report(child, (*path, shown_key), f"unknown name. {advice}")
+                self.report(child, (*path, shown_key), f"unknown key. {advice}")
         return {key: child for key, child in children.items() if key in known}
 
     def text(self, node: Node, path: Path) -> str | None:
         if not isinstance(node.value, str):
-            self.report(node, path, "a single value is expected here")
+            self.report(node, path, "expected a single value")
             return None
         if len(node.value.encode(errors="replace")) > MAX_NAME_BYTES:
             self.report(node, path, f"a value can have at most {MAX_NAME_BYTES} bytes")
@@ -76,7 +76,7 @@ class NodeReader:
         fields = {}
         for name, child in self.mapping(node, path).items():
             if child.value is None and ":" in name:
-                self.report(child, (*path, name), "a blank is missing after the colon")
+                self.report(child, (*path, name), "a space is missing after the colon")
             elif child.value is not None:
                 texts = [text for text, _ in self.texts(child, (*path, name))]
                 try:

@@ -57,21 +57,23 @@ def _integer(name: str, text: str) -> str:
         return str(read_size(text))
     if (plain := plain_setting(name, text)) != text:
         return plain
-    raise ValueError(f"'{text}' is not a whole number")
+    raise ValueError(f"'{text}' is not an integer")
 
 
 def _duration_ms(text: str) -> int:
     try:
         return parse_duration_ms(text)
     except ValueError:
-        raise ValueError(f"'{text}' is not a duration. Write milliseconds, or 45s, 30m, 12h, 7d, 1h30m.") from None
+        raise ValueError(
+            f"'{text}' is not a duration. Use milliseconds, or a value such as 45s, 30m, 12h, 7d or 1h30m."
+        ) from None
 
 
 def read_size(text: str) -> int:
     try:
         return parse_rate(text)
     except ValueError:
-        raise ValueError(f"'{text}' is not a size. Write bytes, or 500kB, 20MB, 1GiB.") from None
+        raise ValueError(f"'{text}' is not a size. Use bytes, or a value such as 500kB, 20MB or 1GiB.") from None
 
 
 def read_number(text: str) -> float:
@@ -83,7 +85,7 @@ def read_number(text: str) -> float:
 def whole_number(text: str, lowest: int, highest: int) -> str:
     """The one spelling of a number in this range. Raises ValueError: the text is something else."""
     if not INTEGER.fullmatch(text.strip()) or not lowest <= int(text) <= highest:
-        raise ValueError(f"a whole number from {lowest} to {highest} is expected here")
+        raise ValueError(f"expected an integer from {lowest} to {highest}")
     return str(int(text))
 
 

@@ -119,12 +119,12 @@ def warnings(access: AccessChange, uses: Collection[Use], *, may_allow_without_a
             lost.setdefault((use.clients, principal, use.operation), []).append(_resource(use))
     for (clients, principal, operation), resources in sorted(lost.items()):
         who = "any user" if principal == EVERYBODY else names.principal_key(principal)
-        yield printable(f"{clients}, if logged in as {who}, can no longer {operation.lower()} {few_of(resources)}.")
+        yield printable(f"{clients}, if authenticated as {who}, can no longer {operation.lower()} {few_of(resources)}.")
     closed = sorted({_resource(use) for use in uses if may_allow_without_acl and access.gets_first_acl(use)})
     if closed:
         yield printable(
-            f"In use, and getting a first ACL: {few_of(closed)}. If the brokers have {ALLOW_IF_NO_ACL}, "
-            "clients without an ACL of their own lose access."
+            f"These resources are in use and get their first ACL: {few_of(closed)}. If the brokers have "
+            f"{ALLOW_IF_NO_ACL}, clients without their own ACL lose access."
         )
 
 
@@ -136,19 +136,19 @@ def own_losses(principal: str | None, changes: Iterable[Change]) -> Iterator[str
         if change.resource in own and (change.step in TAKING_STEPS or is_new_password):
             what = "rights" if change.resource.section == ACLS else "password"
             yield printable(
-                f"This command is logged in as {principal}, whose {what} it changes: it may lock itself out."
+                f"You are authenticated as {principal} and are changing its {what}, which may lock you out."
             )
 
 
 def unseen_losses(state: State, changes: Sequence[Change]) -> Iterator[str]:
     """Warnings about clients that no request shows: super users, who have no ACLs, and the brokers themselves."""
     if users := _users_without_passwords(state, changes):
-        yield printable(f"Can no longer log in by SCRAM: {few_of(users)}. Brokers do not report who is logged in.")
+        yield printable(f"SCRAM authentication will fail for: {few_of(users)}. Brokers do not report who is connected.")
     for change in changes:
         is_taken = change.step in (Step.DENY, Step.REVOKE)
         acls = acl_sentences.acls_of(change.resource.name, change.new) if is_taken else ()
         if any(acl.pattern.kind == "CLUSTER" and acl.entry.operation in ("ALL", "CLUSTER_ACTION") for acl in acls):
-            yield printable(f"If brokers log in as {change.resource.name}, they can no longer replicate.")
+            yield printable(f"If brokers authenticate as {change.resource.name}, they can no longer replicate.")
 
 
 def _resource(use: Use) -> str:

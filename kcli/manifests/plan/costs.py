@@ -67,7 +67,7 @@ def of_retention(loss: RetentionLoss, expired: int | None) -> Cost:
     if loss.limits.bytes is not None:
         notes.append(f"brokers delete the oldest records of partitions larger than {format_size(loss.limits.bytes)}")
     if loss.starts_compaction:
-        notes.append("brokers keep only the last record of each key, and refuse records without a key")
+        notes.append("brokers keep only the last record of each key, and reject records without a key")
     if loss.is_unknown:
         notes.append("the brokers' default applies, which is unknown: they may delete records")
     records = expired if loss == ((loss.limits.ms, None), False, False) else None
@@ -83,7 +83,7 @@ def of_broker_settings(change: Change) -> Cost:
 
     if all(keeps_records(name) for name in change.new if name in BROKER_SOURCES):
         return Cost()
-    return Cost(deletes_records=True, notes=("all topics without a retention of their own may lose records",))
+    return Cost(deletes_records=True, notes=("all topics without a retention override may lose records",))
 
 
 def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> dict[str, Cost]:
@@ -99,7 +99,7 @@ def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) ->
         amount = "an unknown number of bytes" if size is None else format_size(size)
         notes = [f"copies {amount} to {count_of(sum(copies.values()), 'new replica')}"] if copies else []
         if offline := sorted({broker for key in keys for broker in layout.partitions[key]} - layout.brokers.keys()):
-            notes.append(f"gives up its replicas on brokers that are offline: {few_of(offline)}")
+            notes.append(f"drops its replicas on offline brokers: {few_of(offline)}")
         costs[topic] = Cost(bytes_to_copy=size, notes=tuple(notes))
     return costs
 
@@ -108,7 +108,7 @@ def of_disruption(change: Change, records: int | None, groups: Sequence[str]) ->
     """The cost of deleting a topic, or of adding partitions to it, while `groups` read it."""
     readers = (f"read now by: {printable(few_of(groups))}",) if groups else ()
     if change.step == Step.ADD_PARTITIONS:
-        note = "new records of a key may go to another partition than its old ones; this cannot be undone"
+        note = "keys may map to different partitions; this cannot be undone"
         return Cost(groups=tuple(groups), notes=(note, *readers))
     amount = "an unknown number of records" if records is None else count_of(records, "record")
     return Cost(records != 0, records, groups=tuple(groups), notes=(f"deletes {amount}", *readers))

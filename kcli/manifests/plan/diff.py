@@ -29,7 +29,7 @@ from kcli.text.units import count_of
 def check_cluster(manifest: Manifest, cluster_id: str | None) -> None:
     """Make sure that a manifest is meant for this cluster. Raises Setup: it names another one."""
     if manifest.cluster_id not in (None, cluster_id):
-        message = f"The manifest is for the cluster {manifest.cluster_id}, not for {cluster_id}"
+        message = f"The manifest is for cluster {manifest.cluster_id}, not {cluster_id}"
         raise Setup(message, "Check --bootstrap-server or --context.")
 
 
@@ -78,13 +78,16 @@ def _notes(manifest: Manifest, state: State, set_passwords: bool) -> Iterator[st
     existing = [key for key in manifest.passwords if key[1] in state.get(Resource(USERS, key[0]), {})]
     if existing and not set_passwords:
         yield (
-            f"Not compared, since brokers do not report them: {count_of(len(existing), 'existing password')}. "
-            "apply --set-passwords sets them again."
+            f"Not compared, because brokers do not report them: {count_of(len(existing), 'existing password')}. "
+            "apply --set-passwords resets them."
         )
     if others := _other_principals(manifest, state):
-        yield f"Outside of manages, and with ACLs for topics of this manifest: {printable(few_of(others))}."
+        yield (
+            "These principals are outside manages but have ACLs on this manifest's topics: "
+            f"{printable(few_of(others))}."
+        )
     if manifest.scope is None:
-        yield "There is no manages, so only what the manifest names was compared."
+        yield "The manifest has no manages section, so only the resources that it declares were compared."
 
 
 def _other_principals(manifest: Manifest, state: State) -> list[str]:

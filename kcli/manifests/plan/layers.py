@@ -20,7 +20,7 @@ def expand(text: str, environment: Mapping[str, str]) -> str:
         if match[1] is None:
             return "${"
         if not VARIABLE_NAME.fullmatch(match[1]) or not match[0].endswith("}"):
-            raise ValueError("a variable is written ${NAME}; write $${ for these two characters themselves")
+            raise ValueError("invalid variable: use ${NAME}, or $${ for a literal ${")
         if not environment.get(match[1]):
             raise ValueError(f"the variable {match[1]} is {'empty' if match[1] in environment else 'not set'}")
         return environment[match[1]]
@@ -57,7 +57,9 @@ def combine(sources: Sequence[Sequence[Node]], environment: Mapping[str, str]) -
             if isinstance(document.value, Mapping):
                 layer = _merge(layer, _prepare(document, (), environment, problems), (), None)
             else:
-                problems.append(Problem(document.file, document.line, "", "a manifest has sections, such as topics:"))
+                problems.append(
+                    Problem(document.file, document.line, "", "expected a mapping of sections, such as topics:")
+                )
         combined = _merge(combined, layer, (), problems)
     return combined, problems
 
@@ -80,7 +82,7 @@ def _prepare(node: Node, path: Path, environment: Mapping[str, str], problems: l
         try:
             name = unified_key(path, expand(key, environment))
             if name in children:
-                raise ValueError(f"line {children[name].line} says that already")
+                raise ValueError(f"already specified on line {children[name].line}")
             children[name] = _prepare(child, (*path, name), environment, problems)
         except ValueError as error:
             problems.append(Problem(child.file, child.line, ".".join((*path, key)), str(error)))
@@ -104,7 +106,7 @@ def _merge(earlier: Node, later: Node, path: Path, replaced: list[Problem] | Non
         if replaced is None:
             return later._replace(value=earlier.value + later.value)
         if path[0] == ACLS and not _texts(earlier.value) <= _texts(later.value):
-            message = f"this list replaces that of {earlier.file}, line {earlier.line}"
+            message = f"this list replaces the one in {earlier.file}, line {earlier.line}"
             replaced.append(Problem(later.file, later.line, ".".join(path), message, Severity.WARNING))
     return later
 

@@ -16,7 +16,7 @@ from kcli_protocol.acls import EVERYBODY
 MANAGES = "manages"
 # The first line of an export. With it, a file that has lost its end differs from one that never had `manages`.
 EXPORT_COMMENT = "Exported by kcli. Keep `manages` at the end: a file that is cut off then cannot prune."
-MAY_BE_CUT = "`manages` is not at the end of its file, so a file that was cut off would not be noticed. Move it there."
+MAY_BE_CUT = "`manages` is not at the end of its file, so a truncated file would go undetected. Move it to the end."
 
 
 class Login(NamedTuple):
@@ -40,7 +40,9 @@ def gaps_of(file: str, text: str, documents: Sequence[Node]) -> Iterator[Gap]:
     for root in roots:
         for section in filter(root.__contains__, KINDS):
             if root[section].value is None:
-                message = f"{file}, line {root[section].line}: {section} has nothing below it. For none, write {{}}."
+                message = (
+                    f"{file}, line {root[section].line}: {section} has no value. For an empty section, write {{}}."
+                )
                 # Behind the last name of a file, other sections may be missing, too.
                 yield Gap(message, None if section == [*root][-1] else section)
 
@@ -81,10 +83,10 @@ def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterato
 def _lost_passwords(removals: Sequence[Change], own: Login, brokers: Login) -> Iterator[str]:
     for change in removals:
         user = change.resource.name
-        for login, who in ((own, "This command logs"), (brokers, "The brokers log")):
+        for login, who in ((own, "You are authenticated"), (brokers, "The brokers authenticate")):
             is_used = login.principal == names.USER_TYPE + user and login.mechanism in (None, *change.new)
             if change.resource.section == USERS and is_used:
-                yield f"{who} in as {user}, whose password --prune would delete. {_advice(change.resource)}"
+                yield f"{who} as {user}, whose password --prune would delete. {_advice(change.resource)}"
                 break
 
 
@@ -109,15 +111,15 @@ def _who_needs(acl: Acl, principal: str | None) -> str | None:
     """Whether this command or the brokers may depend on an ACL, as the beginning of a sentence."""
     on_cluster = acl.entry.operation if acl.pattern.kind == "CLUSTER" else None
     if acl.entry.principal == principal:
-        return "this command is logged in with the right"
+        return "your principal has the permission"
     if on_cluster in ("ALL", "CLUSTER_ACTION"):
-        return "brokers may need the right"
+        return "brokers may need the permission"
     # Whoever revokes ACLs has this right. With a certificate or a token, only the brokers know who that is.
     if on_cluster == "ALTER" and (principal is None or acl.entry.principal == EVERYBODY):
-        return "this command may be logged in with the right"
+        return "your principal may depend on the permission"
     return None
 
 
 def _advice(resource: Resource) -> str:
     other_tool = "acls --remove" if resource.section == ACLS else "configs --alter"
-    return f"Add it to the files, leave its user out of `manages`, or use kcli {other_tool}."
+    return f"Add it to the files, exclude its user from `manages`, or use kcli {other_tool}."

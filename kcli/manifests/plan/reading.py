@@ -49,7 +49,7 @@ def _read_scope(reader: NodeReader, node: Node) -> Scope:
         if key == USERS:
             patterns = [re.sub(f"^(!?){USER_TYPE}", r"\1", pattern) for pattern in patterns]
         elif key == TOPICS and (odd := [text for text in patterns if not re.fullmatch(r"!?[\w.*-]+", text)]):
-            message = f"'{odd[0]}' can match no topic: only * is special here, and ! at the start"
+            message = f"'{odd[0]}' cannot match any topic: only * and a leading ! are special in patterns"
             reader.report(child, ("manages", key), message)
         scope[key] = tuple(patterns)
     return scope

@@ -71,9 +71,9 @@ def plan_undo(record: Record, state: State) -> Plan:
         if resource.section == TOPICS and ID in fields and fields[ID][0] != fields[ID][1]:
             edits[resource], reasons = _undo_existence(fields, current)
         elif resource.section == TOPICS and not current:
-            reasons = ["it has been deleted since"]
+            reasons = ["it has since been deleted"]
         elif resource.section == TOPICS and ID in fields and fields[ID][0] != current[ID]:
-            reasons = ["it has been deleted and created again since"]
+            reasons = ["it has since been recreated"]
         else:
             edits[resource], reasons = _undo_fields(resource, fields, current)
         notes += [f"Cannot be restored: {title(resource)}: {reason}." for reason in reasons]
@@ -84,14 +84,14 @@ def _undo_existence(fields: Fields, current: Values) -> tuple[Edit, list[str]]:
     old_id, new_id = fields[ID]
     if old_id is None:
         if current and new_id not in (UNSPECIFIED, current[ID]):
-            return {}, ["it has been deleted and created again since, and stays"]
+            return {}, ["it has since been recreated and is not changed"]
         return {ID: None} if current else {}, []
     if current:
-        return {}, [] if current[ID] == old_id else ["its records and offsets are lost; a topic of this name exists"]
+        return {}, [] if current[ID] == old_id else ["its records and offsets are lost; a topic with this name exists"]
     former = {field: old for field, (old, _) in fields.items() if old is not None} | {ID: UNSPECIFIED}
     if most_replicas := former.pop(REPLICAS).rpartition(RANGE)[2]:
         former[REPLICAS] = most_replicas
-    return former, ["its records and the offsets of its groups are lost; it is created empty"]
+    return former, ["its records and committed offsets are lost; it is recreated empty"]
 
 
 def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[Edit, list[str]]:
@@ -100,11 +100,11 @@ def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[E
         now = current.get(field)
         if resource.section == USERS and old is not None:
             if now == new:
-                reasons.append(f"its former {field} password, which brokers do not report")
+                reasons.append(f"its previous {field} password, which brokers do not report")
         elif now == old:
             continue
         elif now != new and not (field == REPLICAS and RANGE in (now or "")):
-            reasons.append(f"{field} has been changed again since, and stays {shown(resource, field, now)}")
+            reasons.append(f"{field} has since been changed again and remains {shown(resource, field, now)}")
         elif reason := KINDS[resource.section].why_permanent(field, old):
             reasons.append(reason)
         else:

@@ -47,9 +47,9 @@ def dead_broker(broker: int, alive: Collection[int], registered: Collection[int]
     if broker in registered:
         return Failure(
             f"Broker {broker} is not alive, and the plan has replicas on it",
-            "Start it, and repeat the command. If it is lost, make a new plan; 'drain' replaces its replicas.",
+            "Start it and retry. If it has failed permanently, replace its replicas with 'drain'.",
         )
-    return Failure(f"Unknown broker id {broker}", f"The brokers that are alive: {', '.join(map(str, sorted(alive)))}.")
+    return Failure(f"Unknown broker id {broker}", f"Live brokers: {', '.join(map(str, sorted(alive)))}.")
 
 
 def check_log_dirs(plan: ReassignmentPlan, log_dirs: LogDirs) -> None:
@@ -59,7 +59,7 @@ def check_log_dirs(plan: ReassignmentPlan, log_dirs: LogDirs) -> None:
         if paths and path not in paths:
             raise Failure(
                 f"Failed to alter dir for {topic}-{partition}-{broker}",
-                f"Broker {broker} has no log directory {path}. It has {', '.join(paths)}. Nothing has been changed.",
+                f"Broker {broker} has no log directory {path}. It has: {', '.join(paths)}. Nothing was changed.",
             )
 
 
@@ -67,8 +67,8 @@ def check_cluster(plan: ReassignmentPlan, cluster_id: str | None) -> None:
     """Raise Failure for a plan that was made for another cluster."""
     if plan.cluster_id is not None and cluster_id is not None and plan.cluster_id != cluster_id:
         raise Failure(
-            f"This plan is for the cluster {plan.cluster_id}, not for {cluster_id}",
-            "Check --bootstrap-server, or make a plan for this cluster; --force ignores the difference.",
+            f"This plan is for cluster {plan.cluster_id}, not {cluster_id}",
+            "Check --bootstrap-server, or generate a plan for this cluster. --force skips this check.",
         )
 
 
@@ -91,15 +91,15 @@ def changed_partitions(
 def stale_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
     """The failure for the result of `changed_partitions`."""
     lines = [f"{key}: replicas were {_ids(then)}, now they are {_ids(now)}" for key, then, now in rows]
-    message = "\n".join(["The cluster has changed since this plan was made", *few_lines(lines, MAX_LINES)])
-    return Failure(message, "Make a new plan, or execute this one with --force.")
+    message = "\n".join(["The assignment has changed since this plan was generated", *few_lines(lines, MAX_LINES)])
+    return Failure(message, "Generate a new plan, or execute this one with --force.")
 
 
 def conflicting_plan(rows: Sequence[tuple[TopicPartition, Replicas, Replicas]]) -> Failure:
     """The failure for partitions that move elsewhere, each with its planned replicas and its actual destination."""
     lines = [f"{key} is moving to {_ids(actual)}, not to {_ids(planned)}" for key, planned, actual in rows]
     message = "\n".join(["Another reassignment conflicts with this plan", *few_lines(lines, MAX_LINES)])
-    return Failure(message, "Wait for it, or cancel it; --force continues in spite of it.")
+    return Failure(message, "Wait for it to finish, cancel it, or override it with --force.")
 
 
 def _ids(brokers: Replicas) -> str:

@@ -166,7 +166,7 @@ def _groups(link: Link, copies: Iterable[Copy], throttle: int, moves_per_broker:
 def throttle_warnings(copies: Collection[Copy], throttle: int) -> Iterator[str]:
     """Warnings about partitions that are written too fast for this throttle, with a rate that is enough."""
     if not throttle and any(copy.size and copy.receivers for copy in copies):
-        yield "this can never end at a throttle of 0, which copies nothing. Leave out --throttle for no limit."
+        yield "the reassignment cannot finish with a throttle of 0, which copies nothing. Omit --throttle for no limit."
         return
     too_fast = [copy for copy in copies if copy.write_rate and max(copy.writes.values(), default=0) >= throttle]
     too_fast.sort(key=lambda copy: -copy.write_rate)
@@ -175,11 +175,11 @@ def throttle_warnings(copies: Collection[Copy], throttle: int) -> Iterator[str]:
     limit = f"at a throttle of {format_size(throttle)}/s"
     advice = f"Use a throttle of {enough_throttle(too_fast)} or more."
     if endless:
-        yield f"this can never end {limit}: {_write_rates(endless)}. {advice}"
+        yield f"the reassignment cannot finish {limit}: {_write_rates(endless)}. {advice}"
     if doubtful:
         yield (
-            f"this may never end {limit}: {_write_rates(doubtful)}, and Apache Kafka counts the traffic to all "
-            f"followers against the throttle. {advice}"
+            f"the reassignment may never finish {limit}: {_write_rates(doubtful)}, and Apache Kafka counts the "
+            f"traffic to all followers against the throttle. {advice}"
         )
 
 
@@ -200,8 +200,11 @@ def joint_throttle_warnings(copies: Sequence[Copy], throttle: int) -> list[str]:
     if warnings or not writes or writes < throttle:
         return warnings
     return [
-        f"this may never end at a throttle of {format_size(throttle)}/s: on one broker, the writes to the moving "
-        f"partitions take up to {format_size(writes)}/s of it. Use a higher throttle, or move fewer at a time."
+        (
+            f"the reassignment may never finish at a throttle of {format_size(throttle)}/s: on one broker, produce "
+            f"traffic to the moving partitions uses up to {format_size(writes)}/s of it. Raise the throttle, or move "
+            "fewer partitions at a time."
+        )
     ]
 
 

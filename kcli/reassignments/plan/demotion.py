@@ -50,7 +50,9 @@ def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: 
         if not demoted.isdisjoint(replicas[:1]) and (obstacle := _obstacle(after, key, demoted)):
             names[f"The leader cannot change, because {obstacle}"].append(name)
         elif replicas[:1] != before.partitions[key][:1] and replicas[0] in after.policy.demoted:
-            names[f"Broker {replicas[0]} is demoted, but leads again, because no other replica is in sync"].append(name)
+            names[
+                f"Broker {replicas[0]} is demoted but becomes the leader again, because no other replica is in sync"
+            ].append(name)
     for reason, partitions in names.items():
         yield f"{reason}: {few_of(partitions)}."
 
@@ -78,7 +80,7 @@ def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout
 def _check_brokers(layout: ReplicaLayout, demoted: Set[int]) -> None:
     if missing := demoted - layout.brokers.keys():
         alive = few_of(sorted(layout.brokers), most=20)
-        raise Failure(f"Broker {min(missing)} is not in the cluster, or not alive", f"The live brokers: {alive}.")
+        raise Failure(f"Broker {min(missing)} is not in the cluster, or not alive", f"Live brokers: {alive}.")
     if layout.brokers.keys() <= demoted:
         raise Failure("No broker would be left to lead", "Demote fewer brokers at a time.")
 

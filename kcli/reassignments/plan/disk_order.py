@@ -74,7 +74,7 @@ class DiskOrder(NamedTuple):
         key, disk = max(self.blocked.items(), key=lambda row: row[1].needed / row[1].capacity)
         raise Failure(
             f"The plan has no safe order: with {key}, {disk.describe(max_disk)}",
-            "Nothing has moved. Make room on that disk, make another plan, or raise --max-disk.",
+            "Nothing was moved. Free up space on that disk, change the plan, or raise --max-disk.",
         )
 
 

@@ -35,7 +35,7 @@ class _Disks:
         online = [directory for directory in directories if not directory.error_code]
         if any(replica.future for directory in online for replica in directory.replicas):
             message = f"Replicas are moving between the directories of broker {broker}"
-            raise Failure(message, "Wait for them. To see them:", command=("log-dirs",))
+            raise Failure(message, "Wait for them to finish. To list them:", command=("log-dirs",))
         self.broker = broker
         self.replicas = {row.path: _sizes(row) for row in online}
         self.used = {path: sum(sizes.values()) for path, sizes in self.replicas.items()}
@@ -95,17 +95,19 @@ def drain_directories(
     whole_broker = ("reassign", "drain", str(broker))
     for path in paths:
         if path not in (existing := [directory.path for directory in directories]):
-            raise Failure(f"Broker {broker} has no log directory {path}", f"It has {', '.join(existing)}.")
+            raise Failure(
+                f"Broker {broker} has no log directory {path}", f"Its log directories: {', '.join(existing)}."
+            )
         if path not in disks.replicas:
             advice = "Replace the disk and restart the broker; it copies the replicas from their leaders."
-            raise Failure(f"The log directory {path} of broker {broker} is offline, and cannot be read", advice)
+            raise Failure(f"Log directory {path} on broker {broker} is offline and cannot be read", advice)
     if not disks.capacities:
         message = f"Broker {broker} has no other log directory that is online and not cordoned"
         raise Failure(message, "To move its replicas to other brokers:", command=whole_broker)
     leaving = [(size, key, path) for path in paths for key, size in disks.replicas[path].items()]
     for size, key, path in sorted(leaving, key=lambda replica: (-replica[0], replica[1])):
         if (destination := disks.emptiest(size)) is None:
-            message = f"No other log directory of broker {broker} has room for {key} ({format_size(size)})"
+            message = f"No other log directory on broker {broker} has space for {key} ({format_size(size)})"
             raise Failure(message, "To move its replicas to other brokers:", command=whole_broker)
         disks.move(key, path, destination)
     return disks.moves()

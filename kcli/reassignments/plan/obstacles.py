@@ -22,23 +22,23 @@ _STATE_TOPIC = re.compile(
     r"_.*|.*[-.](changelog|repartition|internal)|.*-subscription-.*-topic"
     r"|(.*connect.*|mm2)-(offsets?|configs?|status|statuses)"
 )
-NOT_WORTH_COPIES = "No move that fits gains enough to be worth its bytes."
+NOT_WORTH_COPIES = "No possible reassignment improves the balance enough to justify copying the data."
 
 
 def unknown_weights(layout: ReplicaLayout) -> Iterator[str]:
-    for name, amounts in (("size", layout.sizes), ("write rate", layout.rates)):
+    for name, amounts in (("size", layout.sizes), ("produce rate", layout.rates)):
         if unknown := layout.partitions.keys() - amounts.keys():
             partitions = _partitions(unknown) if amounts else "all partitions"
-            yield f"The {name} of {partitions} is unknown, and is left out of the balance."
+            yield f"The {name} of {partitions} is unknown and was ignored for balancing."
     if layout.disks and (brokers := layout.open_brokers - layout.disks.keys()):
-        yield f"The capacity of {_brokers(brokers)} is unknown, so all disks count as equally large."
+        yield f"The capacity of {_brokers(brokers)} is unknown, so all disks are assumed to be the same size."
 
 
 def left_out_brokers(layout: ReplicaLayout) -> Iterator[str]:
     states = {"cordoned": layout.cordoned, "not alive": layout.dead_brokers, "excluded": layout.policy.excluded}
     for state, brokers in states.items():
         if brokers:
-            yield f"Left out of the balance, because {state}: {_brokers(brokers)}."
+            yield f"Not included in the balance ({state}): {_brokers(brokers)}."
     if fixed := layout.partitions.keys() - copyable_partitions(layout, reorderable_partitions(layout)):
         yield f"Not moved, because one of their replicas is on a dead or cordoned broker: {_partitions(fixed)}."
 
@@ -47,7 +47,7 @@ def demoted_brokers(demotions: Mapping[int, str | None]) -> Iterator[str]:
     """A sentence for each demoted broker, given the entry of the journal that has demoted it, if that is known."""
     for broker, entry in sorted(demotions.items()):
         ending = f" until the rollback of {entry}" if entry else ""
-        yield f"Broker {broker} is demoted, and gets no leaders{ending}."
+        yield f"Broker {broker} is demoted and is assigned no leaders{ending}."
 
 
 def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartition], tuple[str, ...]]:
@@ -57,13 +57,13 @@ def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartit
     for key, replicas in moves.items():
         if obstacle := find_obstacle(controller, layout.partitions[key], replicas):
             rejected[str(obstacle)].append(key)
-    sentences = tuple(f"Left out, because {reason}: {_partitions(keys)}." for reason, keys in sorted(rejected.items()))
+    sentences = tuple(f"Skipped because {reason}: {_partitions(keys)}." for reason, keys in sorted(rejected.items()))
     return {key for keys in rejected.values() for key in keys}, sentences
 
 
 def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
     if added := grown.brokers.keys() - layout.brokers.keys():
-        yield f"This plan is for a cluster that also has {_brokers(added)}."
+        yield f"This plan assumes that you add {_brokers(added)}."
 
 
 def held_by_successor(layout: ReplicaLayout, leaving: Collection[int], successor: int) -> Iterator[str]:
@@ -82,12 +82,12 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
         return
     advice = restriction and f"A plan without {restriction} may do better."
     faults = {
-        "Unevenly spread over the racks": balance.skew.in_uneven_racks,
-        "On brokers that their placement rules do not allow": balance.skew.misplaced,
+        "Unevenly spread across racks": balance.skew.in_uneven_racks,
+        "In violation of their placement rules": balance.skew.misplaced,
     }
     for fault, keys in faults.items():
         if keys and not leaders_only:
-            remedy = advice or "They cannot move, or no broker that may get them has room."
+            remedy = advice or "They cannot be moved, or no eligible broker has enough disk space."
             yield f"{fault}: {_partitions(keys)}. {remedy}"
     # One partition is often the cause of several overloads; the first of them is enough.
     causes = dict[TopicPartition, Overload]()
@@ -100,20 +100,20 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
 
 
 def _uneven_leaders_text(uneven: UnevenLeaders, advice: str | None) -> str:
-    fact = f"The leaders of {few_of(uneven.topics, most=MAX_NAMED)} are left unevenly spread."
+    fact = f"The leaders of {few_of(uneven.topics, most=MAX_NAMED)} remain unbalanced."
     if advice or uneven.partition is None or uneven.rate <= _HOT_PARTITION * uneven.share:
         return f"{fact} {advice or 'Even disks and even traffic come first.'}"
     topic, partition = uneven.partition
     return (
-        f"{fact} {topic}-{partition} is in the way: it alone has {format_size(uneven.rate)}/s, and a broker's fair"
-        f" share of leader traffic is {format_size(uneven.share)}/s. {_remedy_for_heavy_partition(topic)}"
+        f"{fact} The cause is {topic}-{partition}, which alone receives {format_size(uneven.rate)}/s; a broker's "
+        f"fair share of leader traffic is {format_size(uneven.share)}/s. {_remedy_for_heavy_partition(topic)}"
     )
 
 
 def _remedy_for_heavy_partition(topic: str) -> str:
     if _STATE_TOPIC.fullmatch(topic):
-        return f"{topic} is an internal topic, whose partition count must stay. Look for the client that fills it."
-    return f"More partitions in {topic}, or keys that spread better, would help."
+        return f"{topic} is an internal topic, so do not add partitions. Find the client that causes the load."
+    return f"Add partitions to {topic}, or use keys that are distributed more evenly."
 
 
 def _overload_text(overload: Overload, advice: str | None) -> str:
@@ -121,11 +121,14 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
     is_disk = overload.load == "disk"
     amount, share = (format_size(value) + ("" if is_disk else "/s") for value in (overload.amount, overload.share))
     load = "data" if is_disk else overload.load
-    fact = f"Broker {overload.broker} is left with {overload.ratio:.2f} times its fair share of {share} of {load}."
+    fact = f"Broker {overload.broker} remains at {overload.ratio:.2f} times its fair share of {load} ({share})."
     if overload.is_caused_by_partition:
-        return f"{fact} {topic}-{partition} is in the way: it alone has {amount}. {_remedy_for_heavy_partition(topic)}"
+        return (
+            f"{fact} The cause is {topic}-{partition}, which alone accounts for {amount}. "
+            f"{_remedy_for_heavy_partition(topic)}"
+        )
     if overload.without_room:
-        return f"{fact} No log directory of {_brokers(overload.without_room)} has enough room within --max-disk."
+        return f"{fact} No log directory on {_brokers(overload.without_room)} has enough space within --max-disk."
     if advice:
         return f"{fact} {advice}"
     return fact if overload.load == LEADER_TRAFFIC else f"{fact} {NOT_WORTH_COPIES}"

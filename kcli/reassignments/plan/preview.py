@@ -85,7 +85,7 @@ def _too_few_replicas(
                 f"only {factor}, or fail before Kafka 3.7"
             )
         elif 1 < factor == required:
-            yield f"{subject}, as many as min.insync.replicas: each restart of a broker stops producers with acks=all"
+            yield f"{subject}, equal to min.insync.replicas: every broker restart will block producers with acks=all"
 
 
 def _worse_racks(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
@@ -97,7 +97,7 @@ def _worse_racks(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]
         if len({*new_racks}) < min(len({*old_racks}), len(replicas)):
             affected["in fewer racks than now"].append(key)
         elif len(new_racks) == len(old_racks) and crowding(new_racks) > crowding(old_racks):
-            affected["less evenly spread over the racks than now"].append(key)
+            affected["less evenly spread across racks than now"].append(key)
     for warning, keys in affected.items():
         yield f"{warning}: {_names(keys)}"
 
@@ -107,7 +107,7 @@ def _low_disk_space(rows: Sequence[BrokerChange], disks: Mapping[int, Disk]) -> 
         if row.free is None or not row.incoming:
             continue
         if row.free < 0:
-            yield f"broker {row.broker} has not enough disk space: {format_size(-row.free)} are missing"
+            yield f"broker {row.broker} does not have enough disk space: it needs another {format_size(-row.free)}"
         elif row.free < LOW_DISK_SPACE * disks[row.broker].capacity:
             yield f"broker {row.broker} would have only {format_size(row.free)} left"
 
@@ -117,10 +117,10 @@ def copy_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas
     to_copy = [key for key, replicas in moves.items() if not {*replicas} <= {*layout.partitions[key]}]
     offline = [key for key in to_copy if layout.brokers.keys().isdisjoint(layout.partitions[key])]
     if offline:
-        yield f"none of their brokers is alive, and nothing can be copied before one is: {_names(offline)}"
+        yield f"these partitions cannot be copied until one of their brokers is back: {_names(offline)}"
     unknown_size = [key for key in to_copy if key not in layout.sizes]
     if unknown_size:
-        yield f"their size is unknown, and is left out of these figures: {_names(unknown_size)}"
+        yield f"the totals exclude partitions of unknown size: {_names(unknown_size)}"
 
 
 def _names(keys: Sequence[TopicPartition]) -> str:

@@ -31,9 +31,9 @@ NOTICE_MS, STALL_NOTICE_MS = 10_000, 60_000
 STALL_MS, UNMEASURED_MS = 30 * 60_000, 24 * 3_600_000
 
 TOPIC_DELETED, TOPIC_REPLACED = "the topic does not exist", "the topic was deleted and created again"
-MOVE_VANISHED = "Neither in place nor moving: the reassignment was cancelled."
-MOVED_BY_OTHERS = "Somebody else has changed the replicas, or is moving them elsewhere."
-MOVE_HAD_ENDED = "the move had already ended"
+MOVE_VANISHED = "The reassignment was cancelled before it completed."
+MOVED_BY_OTHERS = "Somebody else has changed the replicas or is reassigning them."
+MOVE_HAD_ENDED = "the reassignment had already finished"
 
 
 class Goal(NamedTuple):
@@ -374,7 +374,7 @@ class _Round:
         key = target.key
         since_ms, _ = self._cancelling[key]
         if self._now_ms - since_ms >= max(self._goal.pace.broker_timeout_ms, NOTICE_MS):
-            self._failed[key] = "The move continues although it was cancelled."
+            self._failed[key] = "The reassignment is still running although it was cancelled."
             return
         if key in self._cluster.moves:
             self._cancel.append(key)
@@ -406,7 +406,7 @@ class _Round:
             if self._has_waited_too_long(key, wait, closest[key][1] if key in closest else None):
                 self._cancelling.setdefault(key, (self._now_ms, _gave_up(wait)))
             elif key in overflows:
-                reason = f"The move was cancelled: {overflows[key].describe(self._goal.max_disk)}."
+                reason = f"The reassignment was cancelled: {overflows[key].describe(self._goal.max_disk)}."
                 self._cancelling[key] = (self._now_ms, reason if key in self._state.overflowed else None)
             elif self._state.under_replicated:
                 self._cancelling.setdefault(key, (self._now_ms, None))
@@ -431,7 +431,7 @@ class _Round:
         if broker is None:
             return None
         state = "has an offline log directory" if broker in self._cluster.controller.alive else "is not alive"
-        state = "does not answer" if broker in self._cluster.silent else state
+        state = "does not respond" if broker in self._cluster.silent else state
         return Wait(f"broker {broker}, which {state}", self._goal.pace.broker_timeout_ms, broker=broker)
 
     def _closest_approach(self, key: TopicPartition, lacking: int | None) -> tuple[int | None, int]:
@@ -443,7 +443,7 @@ class _Round:
         if lacking is None:
             return Wait("new replicas whose progress is unknown", UNMEASURED_MS, STALL_NOTICE_MS)
         limit_ms = max(STALL_MS, self._goal.pace.broker_timeout_ms)
-        return Wait("new replicas that do not catch up", limit_ms, STALL_NOTICE_MS)
+        return Wait("new replicas that are not catching up", limit_ms, STALL_NOTICE_MS)
 
     def _has_waited_too_long(self, key: TopicPartition, wait: Wait, since_ms: int | None = None) -> bool:
         """Note that a partition waits. Without `since_ms`, all that wait for the same thing share one clock."""
@@ -507,7 +507,7 @@ class _Round:
         is_idle = not (moving or startable or self._unclear_since or self._cancelling)
         for key, wait in waits.items():
             if is_idle and wait.broker not in self._goal.alive_at_start:
-                self._failed[key] = f"The move needs {wait.subject}."
+                self._failed[key] = f"The reassignment needs {wait.subject}."
             elif self._has_waited_too_long(key, wait):
                 self._failed[key] = _gave_up(wait)
         if is_idle:
@@ -521,7 +521,7 @@ class _Round:
         replicas, controller = self._cluster.replicas(target.key), self._cluster.controller
         obstacle = None if replicas == target.replicas else find_obstacle(controller, replicas, target.replicas)
         if obstacle and obstacle.state != "not alive":
-            self._failed[target.key] = f"The controller would reject the move: {obstacle}."
+            self._failed[target.key] = f"The controller would reject the reassignment: {obstacle}."
             return None
         # Without its answer, neither a broker's room nor its throttle is known.
         involved = (copy.receivers | {copy.leader}) if copy.receivers else frozenset()
@@ -544,12 +544,12 @@ class _Round:
         order = disk_order.safe_order(uses, self._in_flight.spaces_for_new_moves, self._goal.max_disk)
         if order.blocked:
             broker, path = next(iter(order.blocked.values())).directory
-            wait = Wait(f"room in {path} on broker {broker}", self._goal.pace.broker_timeout_ms)
+            wait = Wait(f"space in {path} on broker {broker}", self._goal.pace.broker_timeout_ms)
             overdue = [key for key in order.blocked if self._has_waited_too_long(key, wait)]
             if not overdue:
                 return
         for key, disk in order.blocked.items():
-            self._failed[key] = f"There is no room: {disk.describe(self._goal.max_disk)}."
+            self._failed[key] = f"Not enough disk space: {disk.describe(self._goal.max_disk)}."
         ranks = {target.key: rank for rank, target in enumerate(order.targets)}
         targets = sorted(self._state.targets, key=lambda target: ranks.get(target.key, len(ranks)))
         self._state = self._state._replace(targets=tuple(targets))

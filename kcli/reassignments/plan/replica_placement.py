@@ -75,11 +75,11 @@ def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> 
     check_brokers(layout, [successor])
     refusal = f"Broker {successor} cannot take the replicas"
     if successor in leaving:
-        raise Failure(f"{refusal}: it is drained itself", "Name another broker after --to.")
+        raise Failure(f"{refusal}: it is being drained too", "Specify a different broker with --to.")
     if successor not in layout.brokers:
-        raise Failure(f"{refusal}: it is not alive", "Start it, or name another broker after --to.")
+        raise Failure(f"{refusal}: it is not alive", "Start it, or specify a different broker with --to.")
     if successor in layout.cordoned:
-        raise Failure(f"{refusal}: it is cordoned", "To lift the cordon:", command=_lift_cordon(successor))
+        raise Failure(f"{refusal}: it is cordoned", "To remove the cordon:", command=_lift_cordon(successor))
     moves = Moves()
     for key, replicas in layout.partitions.items():
         is_allowed = layout.allowed_brokers(key.topic, frozenset({successor}))
@@ -130,12 +130,12 @@ def _impossible(layout: ReplicaLayout, placements: Mapping[TopicPartition, Place
 
 def _cannot_place(layout: ReplicaLayout, key: TopicPartition, placement: Placement) -> Failure:
     usable = _usable(layout, key, placement)
-    message = f"{key} cannot have {placement.factor} replica(s): {len(usable)} broker(s) may hold it"
+    message = f"{key} cannot have {placement.factor} replica(s): {len(usable)} broker(s) are eligible"
     if len(usable) < placement.factor <= len(placement.brokers):
         cordoned = sorted(placement.brokers - usable)
-        advice = f"Cordoned: {', '.join(map(str, cordoned))}. Add a broker, or lift a cordon:"
+        advice = f"Cordoned: {', '.join(map(str, cordoned))}. Add a broker, or remove a cordon:"
         return Failure(message, advice, command=_lift_cordon(cordoned[0]))
-    reason = "The placement rules allow" if key.topic in layout.policy.rules else "They are"
+    reason = "The placement rules allow" if key.topic in layout.policy.rules else "Their ids"
     return Failure(message, f"{reason}: {', '.join(map(str, sorted(usable))) or 'none'}.")
 
 
@@ -151,7 +151,7 @@ def _too_few_brokers(
         return Failure(failure.message, "Add a broker first.")
     topics = sorted({topic for topic, _ in impossible})
     names = "|".join(name.replace(".", r"\.") for name in topics[:MAX_NAMED])
-    more = f" (and so for {len(topics) - MAX_NAMED} more topics)" if len(topics) > MAX_NAMED else ""
+    more = f" (and for {len(topics) - MAX_NAMED} more topics)" if len(topics) > MAX_NAMED else ""
     command = ("reassign", "set-rf", "--topic", names, str(factor), "--execute")
     return Failure(failure.message, f"Add a broker, or reduce the replication factor first{more}:", command=command)
 
@@ -255,4 +255,4 @@ def check_brokers(layout: ReplicaLayout, brokers: Iterable[int], source: str = "
     """Check that each broker is alive or has replicas. Raises Failure, whose message ends with `source`."""
     if (not_alive := {*brokers} - layout.brokers.keys()) and (unknown := not_alive - layout.dead_brokers):
         live_brokers = ", ".join(map(str, sorted(layout.brokers)))
-        raise Failure(f"Unknown broker id {min(unknown)}{source}", f"The live brokers are: {live_brokers}.")
+        raise Failure(f"Unknown broker id {min(unknown)}{source}", f"Live brokers: {live_brokers}.")

@@ -12,7 +12,7 @@ LOSSES = {
     "__consumer_offsets": "consumer groups lose their committed offsets",
     "__transaction_state": "transactional producers lose their transactions",
     "__share_group_state": "share groups lose their progress",
-    "__cluster_metadata": "the cluster loses its topics and settings",
+    "__cluster_metadata": "the cluster loses its topics and configs",
     "__remote_log_metadata": "brokers lose track of the records in tiered storage",
     "_schemas": "the schema registry loses all schemas, and the records that use them can no longer be read",
 }

@@ -46,7 +46,7 @@ def parse_time(text: str, now_ms: int) -> TypedTimestamp:
         known = " / ".join(f"{number} or {word}" for word, number in PLACES.items())
         raise Failure(
             f"Malformed time argument {text}. Please use {known}, or a specified long format timestamp",
-            f"A time is in milliseconds since 1970, for example 1700000000000, or as in {timestamps.EXAMPLES}.",
+            (f"Specify milliseconds since the epoch, such as 1700000000000, or a time such as {timestamps.EXAMPLES}."),
         )
     return TypedTimestamp(int(text))
 
@@ -78,7 +78,7 @@ def sort_as_text(partitions: Iterable[TopicPartition]) -> list[TopicPartition]:
 def offsets_in_document(document: Mapping[str, Any]) -> dict[TopicPartition, int]:
     """The offsets of a document for schemas/delete-records. Raises Failure: a partition is in it twice."""
     if document.get("version", 1) != 1:
-        raise Failure(f"Not supported version field value {document['version']}", "Version 1 is the only one.")
+        raise Failure(f"Not supported version field value {document['version']}", "Only version 1 is supported.")
     partitions = [TopicPartition(row["topic"], row["partition"]) for row in document["partitions"]]
     duplicates = [partition for partition, count in Counter(partitions).items() if count > 1]
     if duplicates:

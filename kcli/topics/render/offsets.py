@@ -50,8 +50,8 @@ def deleted(low_watermarks: LowWatermarks) -> str:
 def compacted_topic_error(topic: str) -> str:
     """Why the records of a compacted topic cannot be deleted."""
     return (
-        f"{topic} has a cleanup.policy without 'delete': brokers delete its records by their keys only. Write a null "
-        "for each key, or set cleanup.policy=delete temporarily."
+        f"The cleanup.policy of {topic} does not include 'delete', so its records can be deleted only by key. "
+        "Produce a tombstone for each key, or set cleanup.policy=delete temporarily."
     )
 
 

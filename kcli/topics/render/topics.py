@@ -157,18 +157,18 @@ def deleted(topics: Iterable[Topic], *, dry_run: bool) -> str:
 
 def uncontrolled(reason: str, silent: Sequence[int]) -> list[str]:
     """What is unknown while no controller answers. `silent` has the brokers that do not answer."""
-    lines = [f"Reassignments are unknown, and the leaders are the last known ones: {reason}"]
-    return [*lines, f"No answer from broker{'s' if silent[1:] else ''} {_ids(silent)}."] if silent else lines
+    lines = [f"Reassignments are unknown, and the leaders may be out of date: {reason}"]
+    return [*lines, f"No response from broker{('s' if silent[1:] else '')} {_ids(silent)}."] if silent else lines
 
 
 def spared_note(typed_name: str, names: Sequence[str]) -> str:
     """That other topics match the text as a regular expression, and are not changed."""
-    return f"{_names_with_verb(names)} not changed: '{typed_name}' is taken as a name, not as a regular expression."
+    return f"{_names_with_verb(names)} not changed: '{typed_name}' is treated as a name, not a regular expression."
 
 
 def internal_topics_note(names: Sequence[str]) -> str:
     """That a regular expression matches internal topics."""
-    return f"{_names_with_verb(names)} not changed: internal topics have to be named."
+    return f"{_names_with_verb(names)} not changed: internal topics must be specified by their exact name."
 
 
 def listed_names(names: Sequence[str]) -> list[str]:
@@ -192,8 +192,8 @@ def lost_records(names: Sequence[str], counts: Mapping[str, int]) -> list[str]:
 
 def moved_keys_warning(names: Sequence[str]) -> str:
     return (
-        f"Warning: the records in {few_names(names)} have keys. With more partitions, most keys go to another one, "
-        "so consumers may get the records of a key out of order. Partitions cannot be removed."
+        f"Warning: the records in {few_names(names)} have keys. Adding partitions maps most keys to a different "
+        "partition, so consumers may receive a key's records out of order. Partitions cannot be removed."
     )
 
 

@@ -111,9 +111,7 @@ class Conversion:
 
     def left_out(self) -> list[Problem]:
         unused = (part for source in self._sources for part in source.unused())
-        others = (
-            Problem(part.node.file, part.node.line, part.path, "a manifest has no place for it") for part in unused
-        )
+        others = (Problem(part.node.file, part.node.line, part.path, "manifests do not support it") for part in unused)
         return sorted({*self._problems, *others})
 
     def topic(self, source: Source, name: str, fields: Mapping[str, Source]) -> None:
@@ -134,7 +132,7 @@ class Conversion:
             except ValueError as error:
                 self.skip(value, str(error))
         if self.state.setdefault(resource, exact) != exact:
-            self.skip(source, f"an earlier definition of the topic {name} differs, and was taken")
+            self.skip(source, f"topic {name} has a different, earlier definition, which was used")
 
     def grant(self, source: Source, principal: str, *grants: Grant) -> None:
         for grant in grants:
@@ -167,11 +165,13 @@ def _acls(principal: str, grant: Grant) -> list[Acl]:
     name = grant.name or (CLUSTER if kind == "CLUSTER" else "")
     operations = [*map(acl_sentences.operation_of, grant.operations)]
     if match not in (LITERAL, PREFIXED):
-        raise ValueError(f"ACLs for '{name}' of the pattern type {grant.match}: Kafka stores only names and prefixes")
+        raise ValueError(
+            f"ACLs for '{name}' with pattern type {grant.match}: Kafka supports only literal and prefixed patterns"
+        )
     if ":" not in principal:
         raise ValueError(f"'{principal}' is not a principal, such as User:ann")
     if kind is None or permission not in (ALLOW, DENY) or not (name and operations):
-        raise ValueError("an ACL needs a type of resource, a name, an operation, and allow or deny")
+        raise ValueError("an ACL needs a resource type, a name, an operation, and allow or deny")
     if TEMPLATE.search(principal + name):
         raise ValueError("templates are not evaluated")
     pattern = ResourcePattern(kind, name, match)

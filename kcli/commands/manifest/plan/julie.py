@@ -53,7 +53,7 @@ def _topic(
         plans[plan].ignore("alias")
         settings = overriding(plans[plan]["config"].fields(), settings)
     elif plan:
-        conversion.skip(topic["plan"], f"the settings of the plan {plan}: name the file of the plans, too")
+        conversion.skip(topic["plan"], f"the configs of plan {plan}: also pass the plans file")
     topic.ignore("metadata")
     conversion.topic(topic, name, {TOPIC_FIELDS.get(key, key): value for key, value in settings.items()})
     for owner in owners:

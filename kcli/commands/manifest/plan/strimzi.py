@@ -29,7 +29,7 @@ def _user(conversion: Conversion, name: str, spec: Source) -> None:
     if authentication == "scram-sha-512":
         conversion.user(user, authentication)
     elif authentication == "tls":
-        conversion.skip(spec["authentication"], f"the certificate of {name}: kcli issues none")
+        conversion.skip(spec["authentication"], f"the certificate of {name}: kcli does not issue certificates")
     conversion.quotas(((USER, user),), spec["quotas"].fields())
     spec["authorization"].ignore("type")
     for rule in spec["authorization"]["acls"].rows():

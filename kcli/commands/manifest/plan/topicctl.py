@@ -19,7 +19,7 @@ def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
             document.ignore("meta")
             _topic(conversion, document)
         else:
-            conversion.skip(document, "neither a topic nor ACLs; 'kcli context set' names a cluster")
+            conversion.skip(document, "not a topic or ACLs; use 'kcli context set' for cluster definitions")
 
 
 def _topic(conversion: Conversion, document: Source) -> None:

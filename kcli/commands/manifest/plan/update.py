@@ -74,7 +74,7 @@ class Update:
             if section == USERS and current and field in desired:
                 fields[key] = {**_mapping(written[key]), "iterations": int(current)}
             elif section != USERS and "${" in str(written.get(key)):
-                self.notes.append(f"{title(resource)}: {field} differs, and stays since it is set by a variable")
+                self.notes.append(f"{title(resource)}: {field} differs, but is set by a variable and was not updated")
             elif current == defaults.get(field):
                 del fields[key]
             else:

@@ -142,7 +142,7 @@ def parse_broker_list(text: str) -> tuple[int, ...]:
         words.pop()
     for word in words:
         if not (word.isascii() and word.removeprefix("-").removeprefix("+").isdigit()):
-            raise Failure(f'For input string: "{word}"', "Write the brokers as 0,1,2.")
+            raise Failure(f'For input string: "{word}"', "Specify broker ids, such as 0,1,2.")
     brokers = tuple(map(int, words))
     refuse_duplicates("Broker list", brokers)
     return brokers

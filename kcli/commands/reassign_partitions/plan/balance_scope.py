@@ -19,7 +19,7 @@ class BalanceScope(NamedTuple):
         """The layout with these options in its policy. Raises Failure: a broker is unknown, or none is left."""
         replica_placement.check_brokers(layout, self.exclude_brokers, " in --exclude-brokers")
         if layout.brokers.keys() <= layout.cordoned:
-            advice = "Remove cordoned.log.dirs from the configs of those that shall stay."
+            advice = "Remove cordoned.log.dirs from the brokers that you want to keep."
             raise Failure("All brokers are cordoned: there is nothing to balance", advice)
         layout = layout.with_policy(tolerance=self.tolerance or TOLERANCE, excluded=self.exclude_brokers)
         if not layout.open_brokers:

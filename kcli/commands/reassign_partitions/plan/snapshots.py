@@ -169,8 +169,8 @@ def capacity_warnings(document: Mapping[str, Any]) -> Iterator[str]:
         capacities = [entry.get("capacityBytes") for entry in row.get("directories", ())]
         if capacities and None not in capacities and (row.get("capacityBytes") or 0) > sum(capacities):
             yield (
-                f"Warning: capacityBytes of broker {row['id']} is more than that of its directories. For larger disks, "
-                "raise both capacityBytes and freeBytes, of the broker and of its directories."
+                f"Warning: capacityBytes of broker {row['id']} exceeds the total of its directories. To simulate "
+                "larger disks, raise capacityBytes and freeBytes for both the broker and its directories."
             )
 
 
@@ -236,7 +236,7 @@ def _check_brokers(brokers: Sequence[Row], name: str) -> None:
     places = dict[int, int]()
     for index, row in enumerate(brokers):
         if (first := places.setdefault(row["id"], index)) != index:
-            raise _invalid(name, f"brokers[{index}].id", f"broker {row['id']} is at brokers[{first}] already")
+            raise _invalid(name, f"brokers[{index}].id", f"broker {row['id']} is already listed at brokers[{first}]")
         if repeated := [path for path, count in Counter(_paths(row)).items() if count > 1]:
             raise _invalid(name, f"brokers[{index}].directories", f"{repeated[0]} is listed twice")
     if not any(row.get("alive", True) for row in brokers):
@@ -254,7 +254,7 @@ def _check_partitions(document: Mapping[str, Any], name: str) -> None:
         key = TopicPartition(row["topic"], row["partition"])
         replicas = row["replicas"]
         if (first := partition_places.setdefault(key, index)) != index:
-            raise invalid(f"partitions[{index}]", f"{key} is at partitions[{first}] already")
+            raise invalid(f"partitions[{index}]", f"{key} is already listed at partitions[{first}]")
         if unknown := [broker for broker in replicas if broker not in paths]:
             problem = f"{key} is on broker {unknown[0]}, which is not among the brokers"
             raise invalid(f"partitions[{index}].replicas", problem)

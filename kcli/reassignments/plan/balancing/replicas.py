@@ -188,9 +188,11 @@ class ReplicaAssignment(Assignment):
             if destination is None:
                 topic, number = self._layout.keys[partition]
                 raise Failure(
-                    f"{topic}-{number} has {format_size(self.sizes[partition])}, and would fill more than "
-                    f"{100 * self._layout.source.policy.max_disk:g}% of every disk of each broker that may get it: "
-                    f"{few_of(self._layout.ids(destinations))}",
+                    (
+                        f"{topic}-{number} is {format_size(self.sizes[partition])} and would fill every disk beyond "
+                        f"{100 * self._layout.source.policy.max_disk:g}% on all eligible brokers: "
+                        f"{few_of(self._layout.ids(destinations))}"
+                    ),
                     "Add a broker or a disk, shorten the retention of large topics, or raise --max-disk.",
                 )
             self.add(partition, destination)

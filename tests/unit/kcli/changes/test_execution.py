@@ -82,7 +82,7 @@ def test_undo_skips_and_reports_a_topic_that_was_replaced(session, line):
     session.kcli(line)
     session.replace_topic()
     out, err, code = session.kcli("undo")
-    assert ("Topic 't' was deleted and created again" in out + err, code) == (True, 1)
+    assert ("Topic 't' was deleted and recreated" in out + err, code) == (True, 1)
     assert (session.retention, session.world.committed["app"], session.world.begins["jobs"]) == ("604800000", {}, {})
     assert [is_undone for _, _, is_undone in session.history()] == [False]
 
@@ -90,7 +90,7 @@ def test_undo_skips_and_reports_a_topic_that_was_replaced(session, line):
 def test_a_script_skips_a_topic_that_is_replaced_before_its_last_read(session):
     session.after_next("describe_configs", session.replace_topic)
     out, _, code = session.kcli("topics delete t")
-    assert ("was deleted and created again" in out, code, "t" in session.world.topics) == (True, 1, True)
+    assert ("was deleted and recreated" in out, code, "t" in session.world.topics) == (True, 1, True)
 
 
 def test_a_read_settles_a_timeout(session):
@@ -102,7 +102,11 @@ def test_a_read_settles_a_timeout(session):
 def test_a_timeout_that_no_read_settles_keeps_its_entry(session):
     session.time_out_after_work("incremental_alter_configs", stays_silent=True)
     _, err, code = session.kcli(SET_RETENTION)
-    assert ("It is unknown whether" in err, code, session.history()) == (True, 1, [("alter", "unknown", False)])
+    assert ("may or may not have been applied" in err, code, session.history()) == (
+        True,
+        1,
+        [("alter", "unknown", False)],
+    )
     assert "(outcome unknown)" in session.kcli("configs history")[0]
     assert (session.kcli("undo")[2], session.retention) == (0, "1000")
 
@@ -152,13 +156,13 @@ def test_a_creation_is_in_the_journal_before_its_response(session):
 def test_exit_code_0_needs_the_result_in_the_cluster(session):
     session.after_next("incremental_alter_configs", lambda: session.script("set t retention.ms=5"))
     _, err, code = session.kcli(SET_RETENTION)
-    assert ("does not show it for retention.ms" in err, code) == (True, 1)
+    assert ("does not report it for retention.ms" in err, code) == (True, 1)
 
 
 def test_a_script_says_that_it_has_replaced_a_value_and_records_that_one(session):
     session.after_next("describe_configs", lambda: session.script("set t retention.ms=5"))
     _, err, code = session.kcli(SET_RETENTION)
-    assert (err, code) == ("Somebody else had changed retention.ms a moment ago. This command has replaced that.\n", 0)
+    assert (err, code) == ("Somebody else had just changed retention.ms. This command overwrote that change.\n", 0)
     session.kcli("undo")
     assert session.retention == "5"
 
@@ -190,7 +194,7 @@ def test_a_yes_for_an_empty_topic_does_not_cover_later_records(session, monkeypa
     session.script("topic empty 1:1:1")
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("log empty 0 0 5")))
     _, err, code = session.kcli("topics delete emp.*")
-    assert ("Topic 'empty' has got records" in err, code, "empty" in session.world.topics) == (True, 1, True)
+    assert ("Topic 'empty' is no longer empty" in err, code, "empty" in session.world.topics) == (True, 1, True)
 
 
 def test_a_yes_for_all_records_does_not_cover_later_ones(session, monkeypatch):

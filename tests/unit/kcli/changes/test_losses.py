@@ -24,8 +24,10 @@ commit billing rides 0 5
 commit billing trips 0 5"""
 LOSSES = {
     "topics delete rides": "This permanently deletes 1200 records.",
-    "configs alter rides --add-config cleanup.policy=compact": "of each key, and those without a key: there are 1200",
-    "configs alter rides --delete-config retention.ms": "Brokers delete records that are older than 7d 0h: 1200 now.",
+    "configs alter rides --add-config cleanup.policy=compact": (
+        "for each key, and delete records without a key: there are 1200"
+    ),
+    "configs alter rides --delete-config retention.ms": "Brokers will delete records older than 7d 0h: 1200 now.",
     "configs alter --broker-defaults --add-config log.retention.ms=1h": "1h 0m: 30 now.\nThat affects trips.",
 }
 

@@ -44,7 +44,7 @@ def test_a_commands_help_begins_with_examples_and_has_the_connection_in_one_line
     assert (err, code) == ("", 0)
     assert out.splitlines()[:4] == [
         "Usage: kcli topics ACTION [TOPIC] [OPTIONS]",
-        "List, describe, create, alter, delete topics.",
+        "List, describe, create, alter or delete topics.",
         "",
         "Examples:",
     ]

@@ -79,7 +79,7 @@ def test_undo_takes_back_the_last_change_once_and_names_the_one_before(kcli):
 
     out, err, code = kcli("undo --json")
     assert (out, code) == ({"tool": None, "id": None, "result": None}, 0)
-    assert err.splitlines()[-1] == f"To undo that, too: kcli undo {reset['id']} --bootstrap-server localhost:9092"
+    assert err.splitlines()[-1] == f"To undo that as well: kcli undo {reset['id']} --bootstrap-server localhost:9092"
     assert kcli(f"undo {reset['id']}")[0].splitlines()[-1] == "billing  orders-0: 0 -> 12"
     assert [change["undone"] for change in history(kcli)] == [False, False, True, True, False]
 
@@ -102,14 +102,14 @@ def test_changes_of_another_cluster_are_listed_and_not_undone(kcli, tmp_path):
     assert len(kcli("history -b localhost:9092 --json")[0]["changes"]) == 2
     assert kcli("undo --dry-run --json")[0]["tool"] == "consumer-groups"
     _, err, code = kcli(f"undo {newest['id']}")
-    assert (f"The change {newest['id']} is of the cluster other" in err, code) == (True, 1)
+    assert (f"The change {newest['id']} belongs to cluster other" in err, code) == (True, 1)
 
 
 def test_undo_does_not_skip_an_entry_that_it_cannot_read(kcli, tmp_path):
     make_changes(kcli)
     journal_file(tmp_path, history(kcli)[0]).write_text("{")
     _, err, code = kcli("undo")
-    assert (err.splitlines()[-1].startswith("It may be the last change."), code) == (True, 1)
+    assert (err.splitlines()[-1].startswith("It may be the most recent change."), code) == (True, 1)
     out, _, code = kcli("history --json")
     assert (len(out["changes"]), code) == (2, 1)
 
@@ -148,5 +148,5 @@ def test_undo_says_that_it_replaces_a_setting_of_somebody_else(kcli, tmp_path):
     kcli("configs alter orders --add-config segment.ms=2h")
     foreign, own = history(kcli)
     journal_file(tmp_path, foreign).unlink()
-    warning = f"segment.ms was changed again after {own['id']}. The undo replaces that later value."
+    warning = f"segment.ms was changed again after {own['id']}. The undo overwrites that later value."
     assert kcli("undo --dry-run")[1].splitlines()[-1] == warning

@@ -35,7 +35,7 @@ def test_it_waits_for_a_replica_that_catches_up_and_warns_of_a_single_replica(sc
 
 def test_it_stops_no_node_when_the_time_is_over(script):
     script("topic orders 1:12:1")
-    with pytest.raises(Failure, match="the cluster still cannot do without node 1: 1 partition would be offline"):
+    with pytest.raises(Failure, match="it is still not safe to stop node 1: 1 partition would be offline"):
         restart_broker_1(script)
 
 

@@ -52,9 +52,9 @@ def test_an_automatic_throttle_rises_until_a_follower_lags(tmp_path):
     cluster = BusyCluster(tmp_path, auto_throttle=True)
     assert [cluster.step(), cluster.step(), cluster.step(follower_rate=MB), cluster.step()] == [15, 22, 11, 11]
     assert cluster.operator.output == [
-        "The throttle is 15.0 MB/s now.",
-        "The throttle is 22.5 MB/s now.",
-        "Other replicas lag. The throttle is 11.3 MB/s now.",
+        "The throttle is now 15.0 MB/s.",
+        "The throttle is now 22.5 MB/s.",
+        "Other replicas lag. The throttle is now 11.3 MB/s.",
     ]
 
 
@@ -76,8 +76,8 @@ def test_a_move_that_cannot_end_is_named_once_and_no_more_after_the_throttle_was
         cluster.step()
     assert cluster.operator.output[-1].endswith("3.0 MB/s, 1h 23m left")
     assert [line for line in cluster.operator.output if "copied" not in line] == [
-        "Warning: this can never end at a throttle of 1.0 MB/s: orders-0 grows by 2.0 MB/s. "
+        "Warning: the reassignment cannot finish at a throttle of 1.0 MB/s: orders-0 grows by 2.0 MB/s. "
         "Use a throttle of 8MB or more.",
         "To raise the throttle, run in another terminal: kcli reassign throttle 8MB",
-        "The throttle has been set to 3.0 MB/s from elsewhere.",
+        "The throttle was set to 3.0 MB/s by another command.",
     ]

@@ -155,7 +155,7 @@ def test_doctor_reports_the_dead_node_at_the_given_address(user: User) -> None:
     variables = {"XDG_STATE_HOME": str(user.folder), "XDG_CONFIG_HOME": str(user.folder)}
     line = ["doctor", "listeners", "--bootstrap-server", f"localhost:{user.port}"]
     status = user.calls.kcli(line, b"", user.folder, environment=variables).stdout.decode()
-    assert f"Broker 0 tells clients to connect to localhost:{user.port}, but does not answer there" in status
+    assert f"Broker 0 advertises localhost:{user.port}, but does not respond there" in status
     user("kill", "1")
 
 

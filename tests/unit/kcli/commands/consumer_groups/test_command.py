@@ -151,8 +151,8 @@ def test_the_journal_of_another_cluster_is_not_used(world: World, tmp_path: Path
     run_command(f"{RESET} --execute", world, tmp_path)
     (path,) = (tmp_path / "kcli-kafka/journal/consumer-groups").iterdir()
     path.write_text(path.read_text().replace('"world"', '"other"'))
-    assert "has no offset change of the cluster world" in run_command("undo", world, tmp_path)[1]
-    assert f"The change {path.stem} is of the cluster other" in run_command(f"undo {path.stem}", world, tmp_path)[1]
+    assert "has no offset change for cluster world" in run_command("undo", world, tmp_path)[1]
+    assert f"The change {path.stem} belongs to cluster other" in run_command(f"undo {path.stem}", world, tmp_path)[1]
 
 
 def test_an_unreadable_journal_is_reported_with_its_path(world: World, tmp_path: Path) -> None:

@@ -119,7 +119,7 @@ def test_diff_and_a_dry_run_change_nothing(place):
         ("set orders segment.ms=5000", "topic orders: segment.ms was 1s, and is now 5s"),
         ("topic new 1:1:1", "topic new was created"),
         ("topic old 1:1:1", "topic old was deleted and created again"),
-        ("log old 0 0 1", "topic old was empty, and may have records now"),
+        ("log old 0 0 1", "topic old was empty but may now contain records"),
     ],
 )
 def test_a_run_stops_where_somebody_else_has_changed_the_same_thing(place, lines, message):
@@ -183,7 +183,9 @@ def test_undo_waits_for_the_moves_of_a_killed_run_and_clears_their_throttles(pla
     before_each_request(place.world, lambda _: place.world.moves and not killed.world.topics and freeze(place, killed))
     place.manifest(*APPLY)
     killed.script("steps 1000")
-    assert killed.data(*UNDO)["refusals"] == ["The replicas of orders are still moving. Wait until that has ended."]
+    assert killed.data(*UNDO)["refusals"] == [
+        "The replicas of orders are still being reassigned. Wait for that to finish."
+    ]
     killed.script("finish\nsteps 2")
     assert killed.manifest(*UNDO)[2] == 0
     assert [len(partition.replicas) for partition in killed.world.topics["orders"].partitions] == [1, 1]
@@ -195,8 +197,8 @@ def test_undo_keeps_later_changes_and_topics_with_records(place):
     entry = place.data("history")["changes"][0]["id"]
     place.script("set orders segment.ms=9000\nlog new 0 0 42")
     assert place.data(*UNDO)["notes"] == [
-        "Cannot be restored: topic orders: segment.ms has been changed again since, and stays 9s.",
-        "Cannot be restored: topic old: its records and the offsets of its groups are lost; it is created empty.",
+        "Cannot be restored: topic orders: segment.ms has since been changed again and remains 9s.",
+        "Cannot be restored: topic old: its records and committed offsets are lost; it is recreated empty.",
         f"Stays: topic new. 'undo {entry} --prune' deletes it; that deletes 42 records.",
     ]
     assert [change["name"] for change in place.data(*UNDO, entry, "--prune")["made"]] == ["new"]
@@ -229,7 +231,7 @@ def test_passwords_are_set_only_if_missing_or_on_request_and_never_shown(place, 
     assert [change["step"] for change in place.data(*APPLY, "--set-passwords")["made"]] == ["set-passwords"]
     outputs += [path.read_text() for path in place.home.glob("kcli-kafka/journal/*/*.json")]
     assert "sesame" not in "".join(outputs)
-    assert "its former SCRAM-SHA-512 password" in place.data(*UNDO)["notes"][0]
+    assert "its previous SCRAM-SHA-512 password" in place.data(*UNDO)["notes"][0]
 
 
 @pytest.mark.parametrize(("answers", "is_applied"), [("n\n", False), ("y\n\n", False), ("y\ny\n", True)])
@@ -275,7 +277,7 @@ def test_those_who_would_lose_access_are_named(before, after, expected):
     member = Use("READ", "GROUP", "g", "group g", frozenset({"10.0.0.7"}))
     uses = [member, member._replace(kind="TOPIC", name="orders", group="g")]
     lines = warnings(AccessChange(state, plan.changes), uses, may_allow_without_acl=False)
-    assert [*lines] == [f"group g, if logged in as {text}." for text in expected]
+    assert [*lines] == [f"group g, if authenticated as {text}." for text in expected]
 
 
 def test_a_plan_warns_before_it_locks_out_its_own_user():

@@ -178,7 +178,7 @@ def test_update_keeps_a_variable_whose_value_differs_and_says_so(place, monkeypa
     place.write('topics:\n  a: {partitions: "${N}"}\n')
     assert place.manifest("export", "--update", "kafka.yaml") == (
         "kafka.yaml is unchanged.\n",
-        "topic a: partitions differs, and stays since it is set by a variable\n",
+        "topic a: partitions differs, but is set by a variable and was not updated\n",
         1,
     )
 
@@ -194,7 +194,7 @@ def test_update_fills_the_empty_sections_of_an_export_and_keeps_manages_last(pla
 def test_an_export_names_the_topics_that_only_a_regular_expression_would_match(place):
     place.script("topic orders 1:1:1\ntopic orders.eu 1:1:1")
     assert place.manifest("export", "--topic", "orders.*")[1] == (
-        "Left out: orders. Patterns are no regular expressions: * is any text, a dot is a dot.\n"
+        "Not exported: orders. Patterns are not regexes: * is the only wildcard.\n"
     )
 
 

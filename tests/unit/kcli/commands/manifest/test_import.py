@@ -28,8 +28,8 @@ spec:
 FROM_JIKKOU = """\
 # Not converted: in.yaml, line 6: items[1]: KafkaTopic old is marked for deletion; a manifest leaves it out, and \
 --prune deletes it
-# Not converted: in.yaml, line 15: spec.acls[1]: ACLs for '^a.*' of the pattern type MATCH: Kafka stores only names \
-and prefixes
+# Not converted: in.yaml, line 15: spec.acls[1]: ACLs for '^a.*' with pattern type MATCH: Kafka supports only \
+literal and prefixed patterns
 # Not converted: in.yaml, line 19: spec.authentications[0].password: the manifest takes it from a variable instead
 topics:
   orders: {partitions: 3, cleanup.policy: compact, retention.ms: 1d}
@@ -58,7 +58,7 @@ projects:
 plans: {short: {alias: short, config: {retention.ms: "60000", num.partitions: "9"}}}
 """
 FROM_JULIE = """\
-# Not converted: in.yaml, line 13: projects[0].topics[0].schemas: a manifest has no place for it
+# Not converted: in.yaml, line 13: projects[0].topics[0].schemas: manifests do not support it
 topics:
   shop.prod.web.clicks.json: {partitions: 2, retention.ms: 1m}
 acls:
@@ -80,7 +80,7 @@ customUserAcls:
     no-bills: {name: bills, type: TOPIC, pattern: LITERAL, host: "*", operation: WRITE, permission: DENY}
 """
 FROM_GITOPS = """\
-# Not converted: in.yaml, line 3: settings.topics.blacklist: a manifest has no place for it
+# Not converted: in.yaml, line 3: settings.topics.blacklist: manifests do not support it
 # Not converted: in.yaml, line 6: services.cloud: '' is not a principal, such as User:ann
 topics:
   orders: {partitions: 6, replicas: 2}
@@ -158,4 +158,4 @@ def test_a_file_of_another_tool_becomes_a_manifest_that_can_be_applied(place, mo
 def test_files_of_the_wrong_tool_give_no_empty_manifest(place):
     place.write(JULIE)
     text, error, code = place.manifest("import", "strimzi", "kafka.yaml")
-    assert (text, error.splitlines()[-1], code) == ("", "Is it the right tool?", 1)
+    assert (text, error.splitlines()[-1], code) == ("", "Check that you specified the right tool.", 1)

@@ -70,7 +70,9 @@ def test_an_export_that_is_cut_at_any_byte_prunes_nothing(place, output, pattern
 
 def test_an_export_that_ends_inside_of_a_value_is_not_even_applied(place):
     place.write(f"# {pruning.EXPORT_COMMENT}\ntopics:\n  orders.new:\n    retention.ms: 123")
-    assert "kafka.yaml is an export that ends in the middle of a line" in place.manifest("apply", "kafka.yaml")[1]
+    assert (
+        "kafka.yaml is an export that is truncated in the middle of a line" in place.manifest("apply", "kafka.yaml")[1]
+    )
 
 
 def test_a_cut_export_prunes_nothing_when_another_file_has_manages(place):
@@ -145,15 +147,15 @@ PASSWORD = "{scram-sha-512: x}"
 @pytest.mark.parametrize(
     ("login", "before", "after", "expected"),
     [
-        (CI, f"users: {{ci: {PASSWORD}}}", "users: {}", "This command logs in as ci"),
-        (CI, f"users: {{node: {PASSWORD}}}", "users: {}", "The brokers log in as node"),
+        (CI, f"users: {{ci: {PASSWORD}}}", "users: {}", "You are authenticated as ci"),
+        (CI, f"users: {{node: {PASSWORD}}}", "users: {}", "The brokers authenticate as node"),
         (CI, f"users: {{ann: {PASSWORD}, ci: {{scram-sha-256: x}}}}", "users: {}", None),
-        (CI, "acls: {ci: [describe a]}", "acls: {}", "acl ci: this command is logged in with the right 'describe a'"),
+        (CI, "acls: {ci: [describe a]}", "acls: {}", "acl ci: your principal has the permission 'describe a'"),
         (CI, "acls: {ci: [describe a], ann: [alter cluster]}", "acls: {ci: [all *]}", None),
-        (CI, "acls: {'*': [alter cluster]}", "acls: {}", "acl *: this command may be logged in"),
+        (CI, "acls: {'*': [alter cluster]}", "acls: {}", "acl *: your principal may depend on"),
         (CI, "acls: {'*': [alter cluster, read a]}", "acls: {ci: [alter cluster]}", None),
         (CI, "acls: {kafka: [cluster-action cluster]}", "acls: {}", "acl kafka: brokers may need"),
-        (NOBODY, "acls: {'CN=ci': [alter cluster]}", "acls: {}", "acl CN=ci: this command may be logged in"),
+        (NOBODY, "acls: {'CN=ci': [alter cluster]}", "acls: {}", "acl CN=ci: your principal may depend on"),
         (NOBODY, "acls: {ann: [read a]}", "acls: {}", None),
     ],
 )
@@ -187,4 +189,4 @@ def test_a_directory_is_read_once_however_many_links_lead_to_it(place, linked_di
 def test_a_link_whose_directory_is_missing_prunes_nothing(place, linked_directory):
     linked_directory.rename(place.home / "moved")
     _, err, code = place.manifest("apply", "kafka", "--prune", "--yes")
-    assert (code, "kafka/shop is a link to ../shop, which does not exist" in err) == (1, True)
+    assert (code, "kafka/shop is a symlink to ../shop, which does not exist" in err) == (1, True)

@@ -64,37 +64,40 @@ def test_a_sentence_is_an_acl(sentence, parts):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("topic: {}", "line 1: topic: unknown name. Did you mean topics?"),
-        ("topics: [a, b]", "line 1: topics: names with values are expected here"),
-        ("topics:\n  a b: {}", "line 2: topics.a b: a topic's name has up to 249"),
-        ("topics:\n  __consumer_offsets: {}", "belong to the brokers"),
-        ("topics:\n  a:\n    replicas: 0", "line 3: topics.a.replicas: a whole number from 1 to 32767"),
+        ("topic: {}", "line 1: topic: unknown key. Did you mean topics?"),
+        ("topics: [a, b]", "line 1: topics: expected a mapping"),
+        ("topics:\n  a b: {}", "line 2: topics.a b: a topic name may contain up to 249"),
+        ("topics:\n  __consumer_offsets: {}", "are internal"),
+        ("topics:\n  a:\n    replicas: 0", "line 3: topics.a.replicas: expected an integer from 1 to 32767"),
         ("topics:\n  a: {retention.ms: 7x}", "topics.a.retention.ms: '7x' is not a duration"),
         ("topics:\n  a: {retention.ms: -5}", "topics.a.retention.ms: Invalid value -5 for configuration"),
-        ("topics:\n  a: {retention.ms:7d}", "topics.a.retention.ms:7d: a blank is missing after the colon"),
-        ("topics:\n  a: {partition: 3}", "Apache Kafka has no such setting. Did you mean partitions?"),
-        ("topics:\n  a: {config: {retention.ms: 1}}", "topics.a.config: a single value is expected here"),
-        ("topics:\n  a: {replicas: 1, replication.factor: 2}", "line 2 says that already"),
+        ("topics:\n  a: {retention.ms:7d}", "topics.a.retention.ms:7d: a space is missing after the colon"),
+        ("topics:\n  a: {partition: 3}", "Apache Kafka has no such config. Did you mean partitions?"),
+        ("topics:\n  a: {config: {retention.ms: 1}}", "topics.a.config: expected a single value"),
+        ("topics:\n  a: {replicas: 1, replication.factor: 2}", "already specified on line 2"),
         ("topics:\n  a: {replicas: '${N}'}", "topics.a.replicas: the variable N is not set"),
         ("manages: {topics: ['${EMPTY}*']}", "manages.topics: the variable EMPTY is empty"),
-        ("manages: {topics: ['a|b']}", "'a|b' can match no topic"),
-        ("manages: {topics: [a*]}\ntopics: {b: {}}", "line 2: topics.b: b is outside of what this file manages"),
+        ("manages: {topics: ['a|b']}", "'a|b' cannot match any topic"),
+        ("manages: {topics: [a*]}\ntopics: {b: {}}", "line 2: topics.b: b is outside the scope of this file"),
         ("manages: {topics: [a*]}\nacls: {ann: [read a]}", "Add it to manages.users."),
         (
             "acls:\n  ann:\n    - read a\n    - raed b",
             "line 4: acls.ann: 'raed' is not an operation. Did you mean read?",
         ),
-        ("acls: {ann: [read a*b]}", "a star can only be at the end"),
-        ("acls: {ann: [read group]}", "lacks a name"),
+        ("acls: {ann: [read a*b]}", "* must be at the end"),
+        ("acls: {ann: [read group]}", "has no resource name"),
         ("acls: {ann: [read a from example.org]}", "warning: acls.ann: 'read a from example.org' has no effect"),
-        ("quotas: {ann: {connections: 5}}", "unknown quota. Known: consumer, mutations, producer, requests."),
-        ("quotas: {ip=1 user=a: {}}", "write a user's name, client-id=NAME"),
+        ("quotas: {ann: {connections: 5}}", "unknown quota. Valid quotas: consumer, mutations, producer, requests."),
+        ("quotas: {ip=1 user=a: {}}", "expected a user name, client-id=NAME"),
         ("brokers: {default: {log.retention.mss: 1}}", "Did you mean log.retention.ms?"),
-        ("brokers: {1: {ssl.key.password: x}}", "brokers do not report secret settings"),
-        ("require: {replicas: '>= 3'}\ntopics:\n  a: {replicas: 2}", "it is 2, and 1.yaml, line 1 requires >= 3"),
-        ("require: {replicas: '>= 3'}\ntopics:\n  a:", "line 3: topics.a.replicas: it is not set"),
-        ("require: {retention.ms: <= 30d}\ntopics: {a: {retention.ms: -1}}", "it is forever"),
-        ("require: {name: team.*}\ntopics: {team.a: {}, b: {}}", "topics.b.name: it is b"),
+        ("brokers: {1: {ssl.key.password: x}}", "brokers do not report sensitive configs"),
+        (
+            "require: {replicas: '>= 3'}\ntopics:\n  a: {replicas: 2}",
+            "the value is 2, but 1.yaml, line 1 requires >= 3",
+        ),
+        ("require: {replicas: '>= 3'}\ntopics:\n  a:", "line 3: topics.a.replicas: the value is not set"),
+        ("require: {retention.ms: <= 30d}\ntopics: {a: {retention.ms: -1}}", "the value is forever"),
+        ("require: {name: team.*}\ntopics: {team.a: {}, b: {}}", "topics.b.name: the value is b"),
     ],
 )
 def test_a_mistake_is_named_with_its_file_line_and_path(text, message):
@@ -116,16 +119,16 @@ def test_no_message_has_a_password(user):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("topics:\n  a: {}\n  a: {}", "line 3: the name a occurs twice"),
-        ("users: {a: {scram-sha-512: @/run/a}}", "line 1: this is not YAML"),
+        ("topics:\n  a: {}\n  a: {}", "line 3: duplicate key a"),
+        ("users: {a: {scram-sha-512: @/run/a}}", "line 1: invalid YAML"),
         ("manages:\n  topics:\n    - !old", "line 3: a value that begins with ! needs quotes"),
         ("a: " + "[" * 5000, "nested too deeply"),
         ("a: &a [*a]", "an alias has no anchor"),
         ("\n".join(["a0: &a0 x", *(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}, *a{n}]" for n in range(30))]), "more than"),
         ("\n".join(["a0: &a0 x", *(f"a{n + 1}: &a{n + 1} {'[' * 40}*a{n}{']' * 40}" for n in range(39))]), "deeply"),
         (f"a: &a {'x' * 30_000}\nb: [{'*a,' * 3000}]", "line 2: with its aliases it has more than"),
-        ("a: [b,\n<<<<<<< HEAD\n c,\n=======\n d\n>>>>>>> main\n]", "line 2: a merge has left a conflict here"),
-        ("topics:\n  a:\u00a0{}\n  b: {}", r"a no-break space \(U\+00A0\) has to be replaced by a blank"),
+        ("a: [b,\n<<<<<<< HEAD\n c,\n=======\n d\n>>>>>>> main\n]", "line 2: unresolved merge conflict"),
+        ("topics:\n  a:\u00a0{}\n  b: {}", r"a no-break space \(U\+00A0\) must be replaced with a regular space"),
         ("topics:\n  a: {replicas:\u00a03}", "line 2: a no-break space"),
         ("topics:\n\u00a0\u00a0a: {}", "line 2: a no-break space"),
     ],
@@ -148,7 +151,7 @@ def test_later_files_override_earlier_ones():
         ("acls", "User:ann"): {"write a": "granted"},
     }
     assert render.problems(manifest.problems) == [
-        "2.yaml, line 3: warning: acls.ann: this list replaces that of 1.yaml, line 3"
+        "2.yaml, line 3: warning: acls.ann: this list replaces the one in 1.yaml, line 3"
     ]
 
 

@@ -131,7 +131,7 @@ def test_errors_are_one_line(line: str, words: str, home: Path) -> None:
 
 def test_a_quorum_without_a_leader_is_reported(home: Path) -> None:
     out, err, code = run(home, "describe", "--status", quorum=QUORUM._replace(leader=-1))
-    assert (out, err.splitlines()[0], code) == ("", "The quorum has no leader now.", 1)
+    assert (out, err.splitlines()[0], code) == ("", "The quorum currently has no leader.", 1)
 
 
 def formatted(home: Path) -> None:

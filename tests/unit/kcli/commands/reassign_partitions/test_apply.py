@@ -71,7 +71,7 @@ def test_the_user_is_asked_on_a_terminal(
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText(answer))
     out, err, code = run(["reassign", "drain", "3", "--execute", "--interval", "1"], world, tmp_path)
-    assert (code, "Carry it out at localhost:9092? [y/N]" in out + err) == (0, True)
+    assert (code, "Apply this plan at localhost:9092? [y/N]" in out + err) == (0, True)
     assert (world.topics["orders"].partitions[0].replicas == (1, 2)) is moved
 
 
@@ -191,7 +191,7 @@ def test_a_run_keeps_a_rate_that_is_set_from_elsewhere(option: str, script: Scri
     script("at 3 set orders follower.replication.throttled.replicas=0:1")
     of_broker, of_topic = settings_at(9, script.world, "4"), settings_at(9, script.world, "orders")
     _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), script.world, tmp_path)
-    assert (code, err.count("The throttle has been set to 5.0 kB/s from elsewhere")) == (0, 1)
+    assert (code, err.count("The throttle was set to 5.0 kB/s by another command")) == (0, 1)
     assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("5000", "2:4")
     assert set_settings(script.world) == CORDON_OF_3
 
@@ -209,8 +209,8 @@ def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_
     [
         ("80MB", "No reassignment is in progress"),
         ("0", "The rate must be above 0"),
-        ("fast", "'fast' is not a rate\nWrite 50000000"),
-        ("auto", "'auto' is not a rate\nOnly the command that carries out a plan"),
+        ("fast", "'fast' is not a rate\nExamples: 50000000"),
+        ("auto", "'auto' is not a rate\nAn automatic throttle must be set when the plan is applied"),
     ],
 )
 def test_throttle_refuses_what_it_cannot_do(rate: str, message: str, world: World, tmp_path: Path) -> None:

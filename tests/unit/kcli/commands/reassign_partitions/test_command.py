@@ -182,8 +182,8 @@ def test_a_plan_that_is_partly_refused_says_what_has_started(world, tmp_path) ->
     (tmp_path / "plan.json").write_text(json.dumps({"partitions": rows}))
     line = f"reassign --execute {PLAN_OPTION} --disallow-replication-factor-change --throttle 1000"
     _, err, code = run(line.split(), world, tmp_path)
-    assert err.startswith("The rest of the plan has started: orders-0. The throttles stay until --verify ")
-    assert "\nTo take it back: kcli reassign rollback " in err
+    assert err.startswith("The rest of the plan has started: orders-0. The throttles remain until --verify ")
+    assert "\nTo roll it back: kcli reassign rollback " in err
     assert code == 1
 
 

@@ -83,7 +83,7 @@ def test_a_directory_that_is_a_url_is_no_disk():
     ("text", "complaint"),
     [
         (snapshot(ROW, version=2), "version: 1 was expected"),
-        (snapshot(ROW, ROW), "partitions[1]: t-0 is at partitions[0] already"),
+        (snapshot(ROW, ROW), "partitions[1]: t-0 is already listed at partitions[0]"),
         (
             snapshot(ROW | {"replicas": [7]}),
             "partitions[0].replicas: t-0 is on broker 7, which is not among the brokers",
@@ -104,7 +104,7 @@ def test_a_directory_that_is_a_url_is_no_disk():
             "brokers[0].directories: /a is listed twice",
         ),
         (snapshot(brokers=[ROW]), "brokers[0]: 'id' is a required property"),
-        (snapshot(brokers=[{"id": 1}, {"id": 1}]), "brokers[1].id: broker 1 is at brokers[0] already"),
+        (snapshot(brokers=[{"id": 1}, {"id": 1}]), "brokers[1].id: broker 1 is already listed at brokers[0]"),
         (snapshot(brokers=[{"id": 1, "alive": False}]), "brokers: none of them is alive"),
     ],
 )
@@ -129,4 +129,4 @@ def test_a_capacity_that_was_raised_alone_causes_a_warning() -> None:
     broker = {"id": 2, "capacityBytes": 100, "freeBytes": 40, "directories": [{"path": "/a", "capacityBytes": 100}]}
     assert [*snapshots.capacity_warnings({"brokers": [broker]})] == []
     (warning,) = snapshots.capacity_warnings({"brokers": [broker | {"capacityBytes": 400}]})
-    assert warning.startswith("Warning: capacityBytes of broker 2 is more than that of its directories.")
+    assert warning.startswith("Warning: capacityBytes of broker 2 exceeds the total of its directories.")

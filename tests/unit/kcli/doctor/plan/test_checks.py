@@ -47,9 +47,9 @@ def findings(check: str, **parts) -> list[str]:
 def test_a_single_broker_should_advertise_the_address_that_works() -> None:
     away = {1: ConnectionProblem(NO_NAME, "unknown host")}
     assert findings("names", addresses=HERE, cluster=ONE, contact_problems=away) == [
-        "critical: Broker 1 tells clients to connect to kafka:9092, but this host name does not resolve here.",
-        "Set advertised.listeners=PLAINTEXT://localhost:29092 in its server.properties, and restart it. "
-        "Clients on other machines need an address that they can reach, too.",
+        "critical: Broker 1 advertises kafka:9092, but that hostname does not resolve on this machine.",
+        "Set advertised.listeners=PLAINTEXT://localhost:29092 in its server.properties and restart it. "
+        "Remote clients need an address that is reachable from their machines.",
     ]
     assert findings("listeners", addresses=HERE, cluster=ONE, contact_problems=away) == []
 
@@ -57,9 +57,8 @@ def test_a_single_broker_should_advertise_the_address_that_works() -> None:
 def test_a_broker_must_not_advertise_localhost_to_other_machines() -> None:
     away = {2: ConnectionProblem(NO_ANSWER, "refused")}
     assert findings("listeners", addresses={"kafka1:9092": None}, cluster=TWO, contact_problems=away) == [
-        "critical: Broker 2 tells clients to connect to localhost:9093, but does not answer there.",
-        "This address is each client's own machine. Set advertised.listeners in the broker's server.properties "
-        "to the name of its host.",
+        "critical: Broker 2 advertises localhost:9093, but does not respond there.",
+        "This is a loopback address. Set advertised.listeners in its server.properties to the broker's hostname.",
     ]
 
 
@@ -69,8 +68,10 @@ def test_one_of_several_addresses_may_be_wrong() -> None:
         "b:9092": ConnectionProblem(NO_NAME, "unknown host"),
         "c:9092": ConnectionProblem(NO_ANSWER, "refused"),
     }
-    assert findings("names", addresses=addresses, cluster=TWO)[0].startswith("warning: You connect to b:9092")
-    assert findings("listeners", addresses=addresses, cluster=TWO)[0].startswith("warning: Nothing answers at c:9092")
+    assert findings("names", addresses=addresses, cluster=TWO)[0].startswith(
+        "warning: The hostname of bootstrap server b:9092"
+    )
+    assert findings("listeners", addresses=addresses, cluster=TWO)[0].startswith("warning: Bootstrap server c:9092")
 
 
 def test_addresses_of_two_clusters_are_reported() -> None:
@@ -88,7 +89,7 @@ def test_if_no_broker_answers_every_check_reports_why() -> None:
 def test_a_failed_login_is_reported_with_its_reason() -> None:
     trouble = ConnectionProblem(NO_LOGIN, "Authentication at a:9092 failed: invalid {credentials}", "Change ${it}.")
     assert findings("login", addresses={"a:9092": trouble}) == [
-        "critical: The login fails: Authentication at a:9092 failed: invalid {credentials}.",
+        "critical: Authentication fails: Authentication at a:9092 failed: invalid {credentials}.",
         "Change ${it}.",
     ]
 
@@ -103,8 +104,8 @@ def test_certificates_that_expire_soon_are_reported(days: float, severity: str |
     ("ms", "sentence"),
     [
         (NOW + 100, None),
-        (NOW + 65_000, "warning: The clock of controller 1 is 1m 0s ahead of the clock of this machine."),
-        (NOW - 60_000, "warning: The clock of controller 1 is 1m 0s behind the clock of this machine."),
+        (NOW + 65_000, "warning: The clock of controller 1 is 1m 0s ahead of this machine's clock."),
+        (NOW - 60_000, "warning: The clock of controller 1 is 1m 0s behind this machine's clock."),
     ],
 )
 def test_the_clock_of_the_controller_is_compared_with_the_local_clock(ms: int, sentence: str | None) -> None:
@@ -117,8 +118,8 @@ def test_a_quorum_that_survives_no_further_failure_is_reported() -> None:
     voters = tuple(QuorumReplica(each, "", 0, NOW, NOW - (60_000 if each == 3 else 0)) for each in (1, 2, 3))
     (sentence, _) = findings("quorum", controller_clock=clock, quorum=Quorum(1, 1, 0, voters, (), ()))
     assert (
-        sentence == "warning: Down or lagging behind: controller 3, of 3. If another one fails, "
-        "nothing in the cluster can be changed any more."
+        sentence == "warning: Down or lagging: controller 3, in a quorum of 3. If another controller fails, "
+        "no metadata changes are possible."
     )
     assert findings("quorum", controller_clock=clock, quorum=Quorum(1, 1, 0, voters[:1], (), ())) == []
 
@@ -136,8 +137,8 @@ def test_a_dead_node_of_a_local_cluster_is_one_finding_with_the_command_that_sta
     )
     (finding,) = doctor.run_checks(snapshot, doctor.DEFAULT_CHECKS)
     assert render.finding_lines(finding, ("--context", "local")) == [
-        "warning   brokers: Broker 3 is not alive, and has replicas. It is out of sync in 1 partition. "
-        "It is a controller, too. If another one fails, nothing in the cluster can be changed any more.",
+        "warning   brokers: Broker 3 is down and has replicas. It is out of sync in 1 partition. "
+        "It is also a controller. If another controller fails, no metadata changes are possible.",
         "          Start it:",
         "          kcli cluster start 3",
     ]
@@ -199,7 +200,7 @@ def test_two_snapshots_show_whether_a_group_makes_progress() -> None:
         )
 
     def is_stuck(snapshot: Snapshot) -> list[bool]:
-        return ["makes no progress" in check.message for check in doctor.run_checks(snapshot, ["groups"])]
+        return ["making no progress" in check.message for check in doctor.run_checks(snapshot, ["groups"])]
 
     assert is_stuck(at(10_000, 5, at(0, 5))) == [True]
     assert is_stuck(at(10_000, 6, at(0, 5))) == [False]
@@ -217,13 +218,14 @@ def test_a_group_that_is_stuck_in_a_rebalance_is_reported() -> None:
 
     before = at(0, "PreparingRebalance", 5)
     assert findings("groups", groups=before.groups, seen_ms=16_000, earlier=EarlierSnapshots(before)) == [
-        "warning: Group 'g' has been rebalancing for 16 s, and reads nothing until that ends; its lag is 395 records.",
-        "It waits up to max.poll.interval.ms for a member that processes records and does not poll. Its members:",
+        "warning: Group 'g' has been rebalancing for 16 s and cannot consume until that finishes; its lag is 395 "
+        "records.",
+        "A rebalance waits up to max.poll.interval.ms for members that are too busy to poll. To list the members:",
     ]
     new = GroupProgress("new", "Assigning", 2)
     last = Snapshot(NOW, groups=(new,))
     sentence = findings("groups", groups=(new,), seen_ms=16_000, earlier=EarlierSnapshots(last))[0]
-    assert sentence == "warning: Group 'new' has been rebalancing for 16 s, and reads nothing until that ends."
+    assert sentence == "warning: Group 'new' has been rebalancing for 16 s and cannot consume until that finishes."
     for later in (at(16_000, "Stable", 5, before), at(16_000, "PreparingRebalance", 6, before)):
         assert doctor.run_checks(later, ["groups"]) == ()
 
@@ -238,7 +240,8 @@ def test_unread_records_past_their_retention_are_reported() -> None:
     )
     kept = {"t": {"cleanup.policy": "delete", "retention.ms": str(DAY)}}
     assert findings("retention", groups=(late,), topic_settings=kept)[0] == (
-        "critical: Records of 't' that group 'g' has not read are past their retention, and may be deleted any time."
+        "critical: Records in 't' that group 'g' has not consumed are past their retention and may be deleted at any "
+        "time."
     )
 
 
@@ -251,7 +254,7 @@ def test_partitions_of_a_slow_broker_are_not_offline() -> None:
     assert findings("offline", cluster=TWO, contact_problems=slow, topics=(topic,)) == []
     gone = {2: ConnectionProblem(NO_ANSWER, "refused")}
     assert findings("offline", cluster=TWO, contact_problems=gone, topics=(topic,))[0].startswith(
-        "critical: The leader, broker 2, cannot be reached"
+        "critical: The leader, broker 2, is unreachable"
     )
 
 
@@ -259,14 +262,14 @@ def test_a_timestamp_is_compared_with_the_local_time_of_its_response() -> None:
     later = NOW + 20_000
     assert findings("clocks", broker_clocks=(ClockReading(1, later - 100, NOW, later),)) == []
     assert findings("clocks", broker_clocks=(ClockReading(1, later + 60_000, NOW, later),))[0].startswith(
-        "warning: Timestamps that were written on broker 1 are up to 1m 0s ahead"
+        "warning: Timestamps written on broker 1 are up to 1m 0s ahead"
     )
 
 
 def test_a_process_near_its_file_limit_is_reported() -> None:
     server = BrokerProcess(1, 77, ResourceUse(90, 100), ResourceUse(10, 100))
     assert findings("machine", machine=LocalMachine((server,), 1000, 500)) == [
-        "warning: Broker 1 (process 77) has 90 open files and connections; at 100 it fails.",
+        "warning: Broker 1 (process 77) has 90 open files and connections; the limit is 100.",
         "Raise the limit: LimitNOFILE=100000 in systemd, or ulimit -n.",
     ]
     assert (
@@ -291,6 +294,6 @@ def test_stray_logs_are_reported_with_their_size(tmp_path) -> None:
         (tmp_path / name / "0.log").write_bytes(bytes(1000))
     server = BrokerProcess(1, 77, None, None, processes.stray_logs([str(tmp_path), str(tmp_path / "elsewhere")]))
     assert findings("machine", machine=LocalMachine((server,))) == [
-        "note: Broker 1 keeps 2.0 kB in 2 stray logs, from topics that were deleted while it was down.",
-        f"No broker reads or deletes them. To remove them: rm -r {tmp_path}/*-stray",
+        "note: Broker 1 has 2.0 kB in 2 stray logs from topics that were deleted while it was down.",
+        f"Brokers never read or delete them. To remove them: rm -r {tmp_path}/*-stray",
     ]

@@ -47,13 +47,13 @@ def heavy_on_broker_1(size: int, rate: int) -> Snapshot:
 
 def test_equal_counts_do_not_hide_uneven_disks_or_traffic() -> None:
     assert messages(heavy_on_broker_1(GB, 0), "skew") == ["Broker 1 stores 3.0 GB; its fair share is 1.0 GB."]
-    assert messages(heavy_on_broker_1(0, MB), "skew") == ["Broker 1 takes in 3.0 MB/s; its fair share is 1.0 MB/s."]
+    assert messages(heavy_on_broker_1(0, MB), "skew") == ["Broker 1 receives 3.0 MB/s; its fair share is 1.0 MB/s."]
 
 
 def test_a_broker_that_leads_all_busy_partitions_is_named() -> None:
     snapshot = cluster([((1, 2, 3), 0, MB), ((2, 3, 1), 0, 0), ((3, 1, 2), 0, 0)] * 3)
     assert messages(snapshot, "skew") == [
-        "Broker 1 leads partitions that take in 3.0 MB/s; its fair share is 1.0 MB/s."
+        "Broker 1 leads partitions that receive 3.0 MB/s; its fair share is 1.0 MB/s."
     ]
 
 
@@ -66,11 +66,11 @@ def test_skew_is_not_reported_if_it_is_small_or_no_plan_helps() -> None:
 @pytest.mark.parametrize(
     ("settings", "expected"),
     [
-        ({}, ["At full retention, broker 2 needs 1.2 TB and has 1.0 TB."]),
+        ({}, ["At full retention, broker 2 needs 1.2 TB but has 1.0 TB."]),
         ({"retention.bytes": str(500 * GB)}, []),
         (
             {"retention.ms": "-1", "retention.bytes": str(2 * TB)},
-            ["At full retention, broker 2 needs 2.0 TB and has 1.0 TB."],
+            ["At full retention, broker 2 needs 2.0 TB but has 1.0 TB."],
         ),
         ({"cleanup.policy": "compact"}, []),
         ({"remote.storage.enable": "true", "local.retention.ms": "86400000"}, []),
@@ -85,20 +85,19 @@ def test_a_burst_of_writes_counts_only_if_the_check_is_named() -> None:
     snapshot = cluster([((2,), 60 * MB, 2 * MB)])
     assert messages(snapshot, "capacity") == []
     assert messages(snapshot, "capacity", is_named=True) == [
-        "At full retention, broker 2 needs 1.2 TB and has 1.0 TB. This rests on less than an hour of writes."
+        "At full retention, broker 2 needs 1.2 TB but has 1.0 TB. This estimate is based on less than an hour of "
+        "traffic."
     ]
 
 
 def test_the_others_have_to_hold_the_replicas_of_a_lost_broker_or_rack() -> None:
     pairs = [((1, 2), 400 * GB, 0), ((2, 3), 400 * GB, 0), ((3, 1), 400 * GB, 0)]
     assert messages(cluster(pairs), "capacity") == [
-        "If broker 1 is lost and its replicas are moved to the others, "
-        "broker 2 needs 1.2 TB at full retention and has 1.0 TB."
+        "If broker 1 fails and its replicas are reassigned, broker 2 needs 1.2 TB at full retention but has 1.0 TB."
     ]
     singles = [((broker,), 600 * GB, 0) for broker in (1, 2, 3, 4)]
     assert messages(cluster(singles, racks="aabb"), "capacity") == [
-        "If the rack 'a' is lost and its replicas are moved to the others, "
-        "broker 3 needs 1.2 TB at full retention and has 1.0 TB."
+        "If rack 'a' fails and its replicas are reassigned, broker 3 needs 1.2 TB at full retention but has 1.0 TB."
     ]
 
 

@@ -162,7 +162,7 @@ def test_no_plan_fills_a_disk():
     disks = {0: Disk(100 * GB, 60 * GB), 1: Disk(100 * GB, 17 * GB)}
     before = cluster("..", [(0,)] * 8, [5 * GB] * 8, disks=disks)
     assert stored_bytes(before.after(balance(before))) == {0: 30 * GB, 1: 10 * GB}
-    with pytest.raises(Failure, match=r"t-2 has 5.* GB, and would fill more than 95% of every disk .* may get it: 1"):
+    with pytest.raises(Failure, match=r"t-2 is 5.* GB and would fill every disk beyond 95% on all eligible brokers: 1"):
         place(before, dict.fromkeys(before.partitions, Placement(frozenset({1}), 1)))
 
 

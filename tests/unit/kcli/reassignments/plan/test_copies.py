@@ -48,8 +48,8 @@ def test_a_change_that_copies_nothing_ends_at_any_write_rate():
 def test_a_throttle_below_the_write_rate_is_named_with_one_that_is_enough():
     copies = [copy(0, write_rate=2 * MB), copy(1, to=(4, 5), write_rate=600_000), copy(2, write_rate=1000)]
     assert [*throttle_warnings(copies, MB)] == [
-        "this can never end at a throttle of 1.0 MB/s: t-0 grows by 2.0 MB/s, t-1 grows by 600.0 kB/s for each of 2 "
-        "new replicas. Use a throttle of 4MB or more."
+        "the reassignment cannot finish at a throttle of 1.0 MB/s: t-0 grows by 2.0 MB/s, t-1 grows by 600.0 kB/s for "
+        "each of 2 new replicas. Use a throttle of 4MB or more."
     ]
     assert [*throttle_warnings(copies, 4 * MB)] == []
 
@@ -57,8 +57,8 @@ def test_a_throttle_below_the_write_rate_is_named_with_one_that_is_enough():
 def test_apache_kafka_also_counts_the_followers_in_sync():
     """KIP-73: all replication of a throttled partition counts, though replicas in sync are never held back."""
     assert [*throttle_warnings([copy(followers=2, write_rate=2 * MB)], 5 * MB)] == [
-        "this may never end at a throttle of 5.0 MB/s: t-0 grows by 2.0 MB/s, and Apache Kafka counts the traffic to "
-        "all followers against the throttle. Use a throttle of 12MB or more."
+        "the reassignment may never finish at a throttle of 5.0 MB/s: t-0 grows by 2.0 MB/s, and Apache Kafka counts "
+        "the traffic to all followers against the throttle. Use a throttle of 12MB or more."
     ]
 
 
@@ -66,13 +66,13 @@ def test_partitions_that_all_move_at_once_can_be_too_much_together():
     copies = [copy(index, write_rate=2 * MB) for index in range(3)]
     assert [*throttle_warnings(copies, 5 * MB)] == []
     assert joint_throttle_warnings(copies, 5 * MB) == [
-        "this may never end at a throttle of 5.0 MB/s: on one broker, the writes to the moving partitions take up to "
-        "6.0 MB/s of it. Use a higher throttle, or move fewer at a time."
+        "the reassignment may never finish at a throttle of 5.0 MB/s: on one broker, produce traffic to the moving "
+        "partitions uses up to 6.0 MB/s of it. Raise the throttle, or move fewer partitions at a time."
     ]
 
 
 def test_a_throttle_of_zero_is_named_even_if_nothing_is_written():
     copies = [Copy(TopicPartition("orders", 0), 1, frozenset({2}), size=1000)]
     assert [*throttle_warnings(copies, 0)] == [
-        "this can never end at a throttle of 0, which copies nothing. Leave out --throttle for no limit."
+        "the reassignment cannot finish with a throttle of 0, which copies nothing. Omit --throttle for no limit."
     ]

@@ -35,7 +35,9 @@ def test_a_broker_that_was_demoted_earlier_does_not_lead_again():
 
 def test_it_does_if_no_other_replica_can_and_the_plan_says_so():
     layout = text("0:12").with_policy(demoted=frozenset({2}))
-    assert notes(layout, {1}) == ["Broker 2 is demoted, but leads again, because no other replica is in sync: t-0."]
+    assert notes(layout, {1}) == [
+        "Broker 2 is demoted but becomes the leader again, because no other replica is in sync: t-0."
+    ]
 
 
 def test_a_placement_rule_chooses_the_new_leader():

@@ -39,7 +39,7 @@ def test_a_drain_fills_the_other_directories_by_their_capacities() -> None:
 
 def test_a_drain_fills_no_cordoned_directory_and_no_disk_to_its_end() -> None:
     disks = [directory("/a", 100, 50), directory("/b", 100, 48), directory("/c", 100)._replace(is_cordoned=True)]
-    with pytest.raises(Failure, match=r"No other log directory of broker 1 has room for a-0 \(50.0 GB\)"):
+    with pytest.raises(Failure, match=r"No other log directory on broker 1 has space for a-0 \(50.0 GB\)"):
         drain_directories(1, disks, ["/a"])
 
 

@@ -214,7 +214,7 @@ def test_a_partition_goes_to_no_broker_whose_directories_are_each_too_small_for_
     layout = with_directories(cluster("..", [(0,)] * 4, [15 * GB] * 4), {0: [80 * GB], 1: [10 * GB] * 8})
     assert balance(layout) == {}
     assert measure_skew(layout).overloads[0].without_room == (1,)
-    with pytest.raises(Failure, match="would fill more than 95% of every disk of each broker that may get it: 1"):
+    with pytest.raises(Failure, match="would fill every disk beyond 95% on all eligible brokers: 1"):
         drain(layout, [0])
 
 

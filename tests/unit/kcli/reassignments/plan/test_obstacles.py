@@ -27,8 +27,9 @@ def test_a_hot_partition_is_named_if_its_leader_has_no_room_for_its_part_of_othe
     }
     layout = ReplicaLayout(brokers, dict.fromkeys(rates, (0, 1, 2)), dict.fromkeys(rates, 0), rates=rates)
     assert [*missed_goals(compare(layout, balance(layout)).after, None)] == [
-        "The leaders of orders are left unevenly spread. hot-0 is in the way: it alone has 900.0 kB/s, and a broker's"
-        " fair share of leader traffic is 900.0 kB/s. More partitions in hot, or keys that spread better, would help."
+        "The leaders of orders remain unbalanced. The cause is hot-0, which alone receives 900.0 kB/s; a broker's "
+        "fair share of leader traffic is 900.0 kB/s. Add partitions to hot, or use keys that are distributed more "
+        "evenly."
     ]
 
 
@@ -46,15 +47,15 @@ def advice_for(topic, sizes):
 )
 def test_an_internal_topic_is_not_advised_to_grow(topic):
     advice = advice_for(topic, [9 * GB, GB, GB])
-    assert f"{topic}-0 is in the way" in advice
-    assert "More partitions" not in advice
+    assert f"The cause is {topic}-0" in advice
+    assert "Add partitions" not in advice
 
 
 def test_a_partition_is_named_only_if_it_is_the_cause():
     assert advice_for("orders", [9 * GB, GB, GB]).endswith(
-        "More partitions in orders, or keys that spread better, would help."
+        "Add partitions to orders, or use keys that are distributed more evenly."
     )
     assert advice_for("orders", [GB] * 4) == (
-        "Broker 0 is left with 1.50 times its fair share of 1.3 GB of data. "
-        "No move that fits gains enough to be worth its bytes."
+        "Broker 0 remains at 1.50 times its fair share of data (1.3 GB). "
+        "No possible reassignment improves the balance enough to justify copying the data."
     )

@@ -40,7 +40,10 @@ def test_a_throttle_below_the_write_rate_has_no_time_but_a_warning() -> None:
     )
     assert (effects.seconds, effects.warnings) == (
         None,
-        ("this can never end at a throttle of 1.0 MB/s: t-0 grows by 2.0 MB/s. Use a throttle of 8MB or more.",),
+        (
+            "the reassignment cannot finish at a throttle of 1.0 MB/s: t-0 grows by 2.0 MB/s. Use a throttle of 8MB "
+            "or more.",
+        ),
     )
 
 
@@ -66,15 +69,15 @@ def test_many_topics_share_a_warning() -> None:
     layout = LAYOUT._replace(partitions={TopicPartition(topic, 0): (1, 2, 3) for topic in "abcdefg"})
     moves = dict.fromkeys(layout.partitions, (1, 2))
     assert preview(layout, moves, min_isr=dict.fromkeys("abcdefg", 2)).warnings == (
-        "a, b, c, d, e and 2 more would have 2 replicas, as many as min.insync.replicas: "
-        "each restart of a broker stops producers with acks=all",
+        "a, b, c, d, e and 2 more would have 2 replicas, equal to min.insync.replicas: "
+        "every broker restart will block producers with acks=all",
     )
 
 
 def test_a_warning_names_a_disk_that_would_be_nearly_full() -> None:
     moves = {TopicPartition("t", 0): (3, 2)}
     assert preview(with_disk(3, free=80), moves).warnings == (
-        "broker 3 has not enough disk space: 20 bytes are missing",
+        "broker 3 does not have enough disk space: it needs another 20 bytes",
     )
     assert preview(with_disk(3, free=110), moves).warnings == ("broker 3 would have only 10 bytes left",)
 
@@ -82,7 +85,7 @@ def test_a_warning_names_a_disk_that_would_be_nearly_full() -> None:
 def test_a_warning_names_partitions_that_would_have_three_of_four_replicas_in_one_rack() -> None:
     layout = text("0:1234", "1a 2a 3b 4b 5a")
     assert preview(layout, {TopicPartition("t", 0): (1, 2, 3, 5)}).warnings == (
-        "less evenly spread over the racks than now: t-0",
+        "less evenly spread across racks than now: t-0",
     )
 
 

@@ -213,15 +213,15 @@ def test_partitions_are_placed_by_rules() -> None:
 @pytest.mark.parametrize(
     ("plan", "words"),
     [
-        (lambda layout: drain(layout, [1, 2, 3]), "t-0 cannot have 2 replica(s): 1 broker(s) may hold it"),
+        (lambda layout: drain(layout, [1, 2, 3]), "t-0 cannot have 2 replica(s): 1 broker(s) are eligible"),
         (lambda layout: drain(layout, [9]), "Unknown broker id 9"),
         (
             lambda layout: set_replication_factor(layout, "t", 5),
-            "t-0 cannot have 5 replica(s): 4 broker(s) may hold it",
+            "t-0 cannot have 5 replica(s): 4 broker(s) are eligible",
         ),
         (
             lambda layout: set_replication_factor(layout, "t", 0),
-            "t-0 cannot have 0 replica(s): 4 broker(s) may hold it",
+            "t-0 cannot have 0 replica(s): 4 broker(s) are eligible",
         ),
         (lambda layout: set_replication_factor(layout, "none", 2), "No topic matches 'none'"),
         (
@@ -231,7 +231,7 @@ def test_partitions_are_placed_by_rules() -> None:
         (lambda layout: apply_rules(layout, [PlacementRule("t", brokers=(7,))]), "Unknown broker id 7"),
         (
             lambda layout: apply_rules(layout, [PlacementRule("t", racks=("z",))]),
-            "t-0 cannot have 2 replica(s): 0 broker(s) may hold",
+            "t-0 cannot have 2 replica(s): 0 broker(s) are eligible",
         ),
     ],
 )
@@ -247,7 +247,7 @@ def test_an_impossible_drain_is_refused_with_advice() -> None:
     with pytest.raises(Failure) as refused:
         drain(layout, [2])
     assert refused.value.lines == (
-        "a.b-5 cannot have 3 replica(s): 2 broker(s) may hold it",
+        "a.b-5 cannot have 3 replica(s): 2 broker(s) are eligible",
         "Add a broker, or reduce the replication factor first:",
     )
     assert refused.value.command == ("reassign", "set-rf", "--topic", r"a\.b|t", "2", "--execute")
@@ -259,7 +259,7 @@ def test_an_impossible_drain_names_only_some_of_many_topics() -> None:
     layout = text("", "1 2")._replace(partitions={TopicPartition(f"t{at:02}", 0): (1, 2) for at in range(12)})
     with pytest.raises(Failure) as refused:
         drain(layout, [2])
-    assert refused.value.advice == "Add a broker, or reduce the replication factor first (and so for 2 more topics):"
+    assert refused.value.advice == "Add a broker, or reduce the replication factor first (and for 2 more topics):"
     assert refused.value.command[3].endswith("|t08|t09")
 
 
