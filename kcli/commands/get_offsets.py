@@ -67,7 +67,7 @@ def check_options(given: Given) -> None:
 @click.option("--partitions", metavar="N,...", help="Only these partitions of the topics.")
 @click.option(
     "--topic-partitions",
-    metavar="RULE,...",
+    metavar="PATTERN,...",
     shell_complete=options.topic_names,
     help="Patterns [REGEX][:N | :N-M | :N- | :-M], instead of --topic and --partitions. M is exclusive. "
     "Without REGEX, a pattern matches all topics.",
@@ -75,7 +75,7 @@ def check_options(given: Given) -> None:
 @click.option(
     "--time",
     default="latest",
-    metavar="PLACE|MS",
+    metavar="POSITION|MS",
     help=f"The position: {PLACES}; or the first record at or after a timestamp: "
     f"epoch milliseconds, {timestamps.EXAMPLES}. "
     "Default: latest.",

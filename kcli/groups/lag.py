@@ -88,7 +88,7 @@ def lags(admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None) -> tu
 def stuck_partitions(
     admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None
 ) -> Mapping[str, Sequence[StuckPartition]]:
-    """Where each group stands still, and why."""
+    """Where each group is stuck, and why."""
 
     def numbers(snapshot: plan.OffsetSnapshot | None, name: str) -> dict[TopicPartition, int]:
         return {key: row.offset for key, row in snapshot.committed.get(name, {}).items()} if snapshot else {}

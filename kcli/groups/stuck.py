@@ -1,4 +1,4 @@
-"""Reading the records at which groups stand still, with their neighbours, to find out why."""
+"""Reading the records at which groups are stuck, with their neighbours, to find out why."""
 
 from collections.abc import Collection, Mapping
 
@@ -132,7 +132,7 @@ def _outlines(partition: TopicPartition, data: bytes | Refused, offsets: range) 
 
 
 def _form(data: bytes | None, headers: Headers, part: str) -> plan.Form:
-    # This is slow to import, and few groups stand still.
+    # This is slow to import, and few groups are stuck.
     import orjson
 
     if data is None:

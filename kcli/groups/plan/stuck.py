@@ -1,4 +1,4 @@
-"""Where a group stands still, and how the record there differs from its neighbours.
+"""Where a group is stuck, and how the record there differs from its neighbours.
 
 Committed offsets alone prove little: consumers commit at intervals, and a busy partition lags without being stuck. So
 `standstills` only names the places that are worth a look, and `diagnose` judges each by its records.
@@ -148,7 +148,7 @@ class StuckPartition(NamedTuple):
 
     @property
     def is_certain(self) -> bool:
-        """Whether the group stands still. Otherwise it may only be between two commits."""
+        """Whether the group is stuck. Otherwise it may only be between two commits."""
         is_odd = self.difference is not None and self.skipped == 1 and self.place.is_singled_out
         return self.place.is_proven or is_odd or self.is_blocked
 
