@@ -1,0 +1,47 @@
+"""A stop that only has to restore the order of replicas, which an earlier cancellation has left changed."""
+
+import pytest
+
+from kcli.reassignments import stopping
+from tests.moves.stories import options, plan
+
+
+@pytest.fixture
+def half_stopped(story):
+    """What the prompt of a stop lists after t-0 was moving from (0, 1) to (1, 2), and was cancelled to (1, 0)."""
+    story.topic("t", (0, 1))
+    story.ann.apply(plan(t=[(1, 2)]), options(1))
+    story.play(1, story.ann)
+    story.ann.interrupt()
+    story.cluster.cancel(story.cluster.partition(("t", 0)))
+    assert story.replicas("t") == [(1, 0)]
+    with story.ann.machine():
+        return stopping.half_stopped_partitions(story.ann.admin)
+
+
+def begin_stop(story, half_stopped):
+    with story.ann.machine():
+        story.ann.job = stopping.begin_stop(story.ann.admin, [], {}, half_stopped)
+    story.ann.run = story.ann.job.run
+    return story.ann.job
+
+
+def test_the_order_is_restored(story, half_stopped):
+    stop = begin_stop(story, half_stopped)
+    story.finish(story.ann)
+    assert (stop.reordered, story.replicas("t")) == ({("t", 0)}, [(0, 1)])
+
+
+def test_a_reassignment_that_somebody_else_starts_during_the_prompt_is_not_cancelled(story, half_stopped):
+    story.cluster.reassign(story.cluster.partition(("t", 0)), (1, 3))
+    story.requests.clear()
+    stop = begin_stop(story, half_stopped)
+    story.finish(story.ann)
+    assert (stop.reordered, story.sent("alter_partition_reassignments")) == (set(), [])
+
+
+def test_a_partition_of_a_deleted_topic_is_not_reported_as_restored(story, half_stopped):
+    stop = begin_stop(story, half_stopped)
+    story.cluster.delete_topic("t")
+    story.finish(story.ann)
+    assert stop.reordered == set()
