@@ -67,7 +67,7 @@ def _cluster_factory(fixture: str, temporary_folders: pytest.TempPathFactory) ->
 def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
     """Start a cluster for this test: `kcli_cluster(brokers=3, manifest="kafka.yaml")` returns a kcli.testing.Cluster.
 
-    All its processes end with the test, whether the test passes or fails.
+    Its nodes are stopped after the test, whether the test passes or fails.
     """
     yield from _cluster_factory("kcli_cluster", tmp_path_factory)
 

@@ -1,8 +1,8 @@
-"""Real local clusters for tests. They start in a second; nodes can be killed, stopped and restarted.
+"""Real local Kafka clusters for integration tests, with nodes that can be killed, stopped and restarted.
 
-The nodes end together with the process that started them, even if that process is killed.
+The nodes exit with the process that started them, even if that process is killed.
 
-In pytest, the fixture `kcli_cluster` makes them (see `kcli.pytest_plugin`). Elsewhere, use the context manager:
+In pytest, the fixture `kcli_cluster` creates them (see `kcli.pytest_plugin`). Elsewhere, use the context manager:
 
     with Cluster(folder, brokers=3) as cluster:
         producer = Producer({"bootstrap.servers": cluster.bootstrap})
@@ -51,11 +51,11 @@ Topics = str | Iterable[str]
 
 
 class Cluster:
-    """A cluster whose nodes are processes of this machine, listening on free ports.
+    """A cluster whose nodes run as local processes on free ports.
 
     Nodes 0 to brokers-1 are brokers. With `controllers=N`, the N nodes after them are controllers.
 
-    Raises kcli.errors.Failure, whose text says why: a node does not start; there is no such node.
+    Its methods raise kcli.errors.Failure, for example if a node fails to start or does not exist.
     """
 
     @fails_at_caller
@@ -71,16 +71,16 @@ class Cluster:
         secure: bool = False,
         api_versions: str | None = None,
     ) -> None:
-        """Start the cluster, and wait until it answers.
+        """Start the cluster, and wait until it serves clients.
 
-        folder           for the nodes' files; it is created if necessary
-        brokers          None: one, or as many as the topics of the manifest need
-        controllers      number of nodes that are only controllers; None: the first three brokers are controllers, too
-        config           broker settings of all nodes, for example {"min.insync.replicas": "2"}
-        schema_registry  whether the brokers serve one: see `schema_registry_url`
-        manifest         files of `kcli manifest` with the topics, ACLs and users that it has, also after each `reset`
-        secure           with TLS, passwords and an authorizer: see `client_config`
-        api_versions     an earlier release of Apache Kafka, such as "2.8": clients get only its API versions
+        folder           the directory for the nodes' files; it is created if necessary
+        brokers          number of brokers; by default one, or as many as the manifest's topics need
+        controllers      number of dedicated controllers; by default the first three brokers are also controllers
+        config           broker configs of all nodes, for example {"min.insync.replicas": "2"}
+        schema_registry  serve a schema registry: see `schema_registry_url`
+        manifest         manifest files with topics, ACLs and users, applied at startup and after each `reset`
+        secure           enable TLS, SASL and ACLs: see `client_config`
+        api_versions     offer only the API versions of an earlier Apache Kafka release, such as "2.8"
         """
         release = None if api_versions is None else parse_release(api_versions)
         self._manifest = None if manifest is None else _read_manifest(manifest)
@@ -112,16 +112,16 @@ class Cluster:
 
     @property
     def schema_registry_url(self) -> str:
-        """The address of the first broker's schema registry. `schema_registry_urls` has that of each broker."""
+        """The URL of the first broker's schema registry. `schema_registry_urls` has that of each broker."""
         if not self.schema_registry_urls:
             raise Failure("The cluster has no schema registry: start it with schema_registry=True.")
         return next(iter(self.schema_registry_urls.values()))
 
     def client_config(self, user: str = security_settings.ADMIN, password: str | None = None) -> dict[str, str]:
-        """The settings with which librdkafka (confluent-kafka) connects: the address, and the login if one is needed.
+        """Return the client config for librdkafka (confluent-kafka), with credentials if the cluster is secured.
 
-        user      of a secure cluster: "admin" has all rights, "user" and others only those that ACLs give them
-        password  for users that a manifest or the test has created
+        user      "admin" is a super user; "user" and all others have only the permissions that ACLs grant
+        password  required for users that a manifest or the test has created
         """
         if not self._is_secure:
             return {"bootstrap.servers": self.bootstrap}
@@ -137,11 +137,11 @@ class Cluster:
         }
 
     def client_properties(self, user: str = security_settings.ADMIN) -> Path:
-        """The file with the login of a user of a secure cluster, for Java's clients and for kcli's --command-config."""
+        """Return the client properties file of a secured cluster's user, for Java clients and --command-config."""
         if not self._is_secure:
             raise Failure("The cluster has no users: start it with secure=True.")
         if user not in (users := self._cluster.users()):
-            raise Failure(f"The cluster knows no password of '{user}', only those of {' and '.join(users)}.")
+            raise Failure(f"The cluster has no stored password for '{user}', only for {' and '.join(users)}.")
         return Path(self._cluster.client_properties(user))
 
     def __enter__(self) -> Self:
@@ -156,40 +156,40 @@ class Cluster:
             folder.kill()
 
     def stop(self, *nodes: int) -> None:
-        """Stop nodes cleanly: other nodes take over their partitions first."""
+        """Stop nodes with a controlled shutdown, which first moves their leaderships to other nodes."""
         local.stop_nodes(self._folders(nodes))
 
     def start(self, *nodes: int) -> None:
-        """Start stopped nodes, and wait until they answer."""
+        """Start stopped nodes, and wait until they serve clients."""
         local.start_nodes(self._folders(nodes))
 
     def restart(self, *nodes: int) -> None:
-        """Stop nodes cleanly if they are running, start them, and wait until they answer."""
+        """Stop nodes if they are running, start them, and wait until they serve clients."""
         self.stop(*nodes)
         self.start(*nodes)
 
     def pause(self, *nodes: int) -> None:
-        """Freeze nodes (SIGSTOP): they keep their connections, but do not answer."""
+        """Freeze nodes (SIGSTOP): they keep their connections, but do not respond."""
         for folder in self._folders(nodes):
             folder.pause()
 
     def resume(self, *nodes: int) -> None:
-        """Continue paused nodes (SIGCONT)."""
+        """Resume paused nodes (SIGCONT)."""
         for folder in self._folders(nodes):
             folder.resume()
 
     def partition(self, *sides: Iterable[int]) -> None:
-        """Cut the connections between nodes of different sides. Clients still reach every node."""
+        """Create a network partition between these sets of nodes. Clients still reach every node."""
         partition = network_partition.parse_sides([",".join(map(str, side)) for side in sides], self.nodes)
         local.set_partition(self._cluster, partition, [local.read_node(folder) for folder in self._nodes.values()])
 
     def heal(self) -> None:
-        """Connect all nodes again, after `partition`."""
+        """End the network partition."""
         local.set_partition(self._cluster, (), [])
 
     @fails_at_caller
     def fault(self, request: str | Sequence[str] = (), **options: Unpack[FaultOptions]) -> Fault:
-        """Let chosen requests of clients fail, until the end of a `with` block, in which the fault must fire.
+        """Inject a fault into client requests. In a `with` block, it must fire, and it ends with the block.
 
             with cluster.fault("Produce", topic="orders", error="NOT_ENOUGH_REPLICAS", times=2): ...
 
@@ -203,24 +203,24 @@ class Cluster:
 
     @fails_at_caller
     def leader(self, topic: str, partition: int) -> int | None:
-        """The broker that leads a partition; None if it has no leader."""
+        """Return the leader of a partition, or None if it has no leader."""
         return leaders.leader(self._cluster, topic, partition)
 
     @fails_at_caller
     def move_leader(self, topic: str, partition: int, to: int, *, timeout: float = TIMEOUT_S) -> None:
-        """Make one of its replicas the leader of a partition, and wait until all nodes know that."""
+        """Move the leadership of a partition to another replica, and wait until all nodes know the new leader."""
         leaders.move_leader(self._cluster, topic, partition, to, checked_timeout(timeout))
 
     @fails_at_caller
     def coordinator(self, *, group: str | None = None, transactional_id: str | None = None) -> int | None:
-        """The broker that coordinates a group or a transactional id, which need not exist yet; None if none does."""
+        """Return the coordinator of a group or transactional id, which need not exist yet; None if it has none."""
         return leaders.coordinator(self._cluster, leaders.Coordinated(group, transactional_id))
 
     @fails_at_caller
     def move_coordinator(
         self, *, group: str | None = None, transactional_id: str | None = None, to: int, timeout: float = TIMEOUT_S
     ) -> None:
-        """Make a broker the coordinator of a group or a transactional id, and wait until all nodes know that."""
+        """Move the coordinator of a group or transactional id to a broker, and wait until all nodes know it."""
         subject = leaders.Coordinated(group, transactional_id)
         leaders.move_coordinator(self._cluster, subject, to, checked_timeout(timeout))
 
@@ -228,7 +228,7 @@ class Cluster:
     def requests(
         self, request: str | Sequence[str] = (), *, errors_only: bool = False, **selection: Unpack[Selection]
     ) -> Recording:
-        """Record the requests of clients until the end of a `with` block. They are selected as for `fault`.
+        """Record client requests until the end of a `with` block. The selectors are those of `fault`.
 
         with cluster.requests("Produce") as requests: ...
         assert [request.fields["acks"] for request in requests] == [1]
@@ -237,10 +237,10 @@ class Cluster:
 
     @fails_at_caller
     def wait_for_group(self, group: str, members: int | None = None, *, timeout: float = TIMEOUT_S) -> None:
-        """Wait until a consumer, share or streams group is stable, and each partition of its topics has an owner.
+        """Wait until a consumer, share or streams group is stable, and all partitions of its topics are assigned.
 
-        members  exactly so many; None: at least one; 0: wait until all have left
-        timeout  in seconds; then a Failure says what the state of the group was
+        members  the exact number of members; by default at least one; 0 waits until the group is empty
+        timeout  in seconds; on timeout, the Failure describes the group's state
         """
         waiting.wait_for_group(self._cluster, group, members, checked_timeout(timeout))
 
@@ -249,32 +249,32 @@ class Cluster:
         """Wait until a group has committed (a share group: acknowledged) all records that its topics have now.
 
         topics   by default, those for which it has committed offsets, and those that are assigned to its members
-        timeout  in seconds; then a Failure names the partitions that are not consumed
+        timeout  in seconds; on timeout, the Failure lists the partitions that still have lag
         """
         waiting.wait_until_consumed(self._cluster, group, _names([topics]), checked_timeout(timeout))
 
     @fails_at_caller
     def compact(self, *topics: Topics, timeout: float = TIMEOUT_S) -> None:
-        """Let the log cleaner compact all records that the topics have now, on all running replicas."""
+        """Run log compaction on all records that the topics have now, on all running replicas."""
         log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.COMPACT_POLICY, checked_timeout(timeout))
 
     @fails_at_caller
     def apply_retention(self, *topics: Topics, timeout: float = TIMEOUT_S) -> None:
-        """Delete the oldest records of topics as far as retention.ms and retention.bytes allow that now."""
+        """Enforce retention.ms and retention.bytes now, by deleting the oldest records of the topics."""
         log_cleanup.clean_up(self._cluster, _names(topics), log_cleanup.DELETE_POLICY, checked_timeout(timeout))
 
     @fails_at_caller
     def reset(self, *, timeout: float = TIMEOUT_S) -> None:
-        """Make the cluster what it was after its start, at the same addresses, in a fraction of the time.
+        """Return the cluster to its initial state. This keeps the addresses, and is much faster than a new cluster.
 
-        It ends all faults, removes all that clients have created, and applies the manifest again.
+        It clears all faults, deletes everything that clients have created, and applies the manifest again.
         """
         resetting.reset_cluster(self._cluster, checked_timeout(timeout))
         if self._manifest:
             self._manifest.fill(self._cluster)
 
     def state(self, node: int) -> str:
-        """Return "running", "paused", "stopped" or "crashed" (it was killed, or ended because of an error)."""
+        """Return "running", "paused", "stopped" or "crashed" (it was killed, or exited with an error)."""
         return self._folders([node])[0].state().status
 
     def log(self, node: int) -> str:
@@ -282,7 +282,7 @@ class Cluster:
         return Path(self._folders([node])[0].log).read_text(errors="replace")
 
     def close(self) -> None:
-        """Kill all nodes. Their files remain."""
+        """Kill all nodes, and keep their files."""
         local.kill_nodes(list(self._nodes.values()))
 
     def _folders(self, nodes: Sequence[int]) -> list[NodeFolder]:

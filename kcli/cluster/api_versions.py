@@ -18,9 +18,7 @@ def parse_release(typed: object) -> str | None:
     parts = str(typed).strip().removeprefix("v").split(".")
     release = ".".join(parts[:2])
     if release not in RELEASES or not all(part.isdigit() for part in parts):
-        raise Failure(
-            f"The API versions of the release '{typed}' are not known.", f"Choose one of: {', '.join(RELEASES)}."
-        )
+        raise Failure(f"Unknown Apache Kafka release '{typed}'.", f"Choose one of: {', '.join(RELEASES)}.")
     return None if release == CURRENT else release
 
 
@@ -38,7 +36,8 @@ def offer_release(cluster: LocalCluster, release: str | None) -> None:
         return
     if running := next((folder for folder in cluster.folders() if folder.is_alive), None):
         raise Failure(
-            f"Node {running.node} is {running.state().status}, and API versions can only change while all are down.",
+            f"Node {running.node} is {running.state().status}, but API versions can only be changed while the cluster "
+            "is down.",
             f"First: kcli cluster down{dir_option(cluster)}",
         )
     path = os.path.join(cluster.path, API_VERSIONS_RELEASE)

@@ -28,5 +28,5 @@ def fails_at_caller(method: Callable[P, R]) -> Callable[P, R]:
 
 def checked_timeout(timeout: float) -> float:
     if not isinstance(timeout, int | float) or not timeout >= 0:
-        raise Failure(f"The timeout must be a number of seconds from 0 on, not {timeout!r}.")
+        raise Failure(f"The timeout must be a non-negative number of seconds, not {timeout!r}.")
     return timeout

@@ -95,7 +95,7 @@ def wait_until_healthy(
         if time.monotonic() >= deadline:
             raise Failure(
                 f"The cluster is not healthy after {timeout_s} s: {reason}.",
-                f"No other node is restarted. See {status_command} and the logs; --timeout S waits longer.",
+                f"No further nodes were restarted. Check {status_command} and the logs, or increase --timeout.",
             )
         tick()
         time.sleep(POLL_S)

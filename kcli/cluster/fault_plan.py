@@ -41,17 +41,18 @@ def checked_selector(selector: Selector, brokers: Collection[int]) -> Selector:
     for kind in ("topic", "group", "transactional_id", "client_id"):
         name = getattr(selector, kind)
         if name is not None and not (isinstance(name, str) and spelling.is_text(name)):
-            raise Failure(f"The {_words(kind)} {name!r} is no text.")
+            raise Failure(f"The {_words(kind)} {name!r} is not a string.")
         if name == "" and kind != "client_id":
-            raise Failure(f"The {_words(kind)} is empty.", "Is it a variable that is not set?")
+            raise Failure(f"The {_words(kind)} is empty.", "Is a shell variable unset?")
     if selector.partition is not None:
         _check_whole_number("The partition", selector.partition, 0, MAX_PARTITION)
     if selector.node is not None and selector.node not in brokers:
         raise Failure(f"The cluster has no broker {selector.node!r}: it has {', '.join(map(str, brokers))}.")
     if is_reserved(selector.client_id):
         raise Failure(
-            f"The client id {selector.client_id} belongs to the cluster itself, whose requests are left alone.",
-            "Give your client another id.",
+            f"The client id {selector.client_id} is reserved for the cluster's own requests, which faults never "
+            "affect.",
+            "Use a different client id.",
         )
     for request in selector.requests:
         _check_kinds(request, selector)
@@ -73,12 +74,14 @@ def request_name(typed: str) -> str:
     names = {_plain(name): name for _, name, *_ in ALL.values()}
     name = names.get(_plain(typed).removesuffix("request"))
     if name is None:
-        advice = spelling.did_you_mean(str(typed), REQUEST_NAMES) or "See all of them: kcli cluster api-versions"
-        raise Failure(f"There is no request '{typed}'.", advice)
+        advice = (
+            spelling.did_you_mean(str(typed), REQUEST_NAMES) or "To list all request names: kcli cluster api-versions"
+        )
+        raise Failure(f"Unknown request '{typed}'.", advice)
     if name not in CLIENT_APIS:
         raise Failure(
-            f"Only nodes send {name} requests, and those are left alone.",
-            "To cut nodes off from one another, see: kcli cluster partition --help",
+            f"{name} requests are only sent between nodes, and faults never affect those.",
+            "To simulate a network partition, see: kcli cluster partition --help",
         )
     return name
 
@@ -97,8 +100,11 @@ def error_name(typed: str | int) -> str:
     text = str(int(typed)) if isinstance(typed, int) and not isinstance(typed, bool) else str(typed).strip()
     name = numbers.get(text) or names.get(_plain(text))
     if name is None:
-        advice = spelling.did_you_mean(text, numbers.values()) or "Give one of Kafka's, such as NOT_ENOUGH_REPLICAS."
-        raise Failure(f"There is no error '{typed}'.", advice)
+        advice = (
+            spelling.did_you_mean(text, numbers.values())
+            or "Use the name of a Kafka error code, such as NOT_ENOUGH_REPLICAS."
+        )
+        raise Failure(f"Unknown error '{typed}'.", advice)
     return name
 
 
@@ -107,7 +113,7 @@ def wait_ms(name: str, seconds: float | None) -> int:
     if seconds is None:
         return 0
     if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not 0.001 <= seconds <= MAX_WAIT_S:
-        raise Failure(f"The {name} must be from 0.001 to {MAX_WAIT_S} seconds, not {seconds!r}.")
+        raise Failure(f"The {name} must be between 0.001 and {MAX_WAIT_S} seconds, not {seconds!r}.")
     return round(seconds * 1000)
 
 
@@ -131,12 +137,14 @@ def plan_rule(
         _check_whole_number("The number of times", times, 1, MAX_COUNT)
     _check_whole_number("The number of requests to skip", skip, 0, MAX_COUNT)
     if probability is not None and not (isinstance(probability, int | float) and 0 < probability <= 1):
-        raise Failure(f"The probability must be above 0, and at most 1, not {probability!r}.", "Write 10% as 0.1.")
+        raise Failure(
+            f"The probability must be greater than 0 and at most 1, not {probability!r}.", "Write 10% as 0.1."
+        )
     is_seeded = random or probability is not None
     if seed is not None:
         _check_whole_number("The seed", seed, 0, math.inf)
         if not is_seeded:
-            raise Failure("A seed needs a probability, or random faults.")
+            raise Failure("A seed requires a probability or random faults.")
     if random:
         _check_random(selector, effect, is_counted=times is not None or skip > 0)
     else:
@@ -151,45 +159,60 @@ def plan_rule(
 
 def _check_random(selector: Selector, effect: Effect, *, is_counted: bool) -> None:
     if effect != Effect():
-        raise Failure("Random faults choose their own effects.", "To have an effect now and then, give a probability.")
+        raise Failure(
+            "Random faults choose their own effects.", "To trigger one effect at random, specify a probability instead."
+        )
     if is_counted:
-        raise Failure("Random faults go on until they are cleared: they cannot be counted or skipped.")
+        raise Failure("Random faults continue until they are cleared, and cannot be limited with times or skip.")
     if others := [request for request in selector.requests if request not in random_faults.EFFECTS]:
         raise Failure(
-            f"There are no random faults for {others[0]} requests.", f"There are for {few_of(random_faults.EFFECTS)}."
+            f"There are no random faults for {others[0]} requests.",
+            f"They are available for {few_of(random_faults.EFFECTS)}.",
         )
 
 
 def _check_effect(requests: Iterable[str], effect: Effect) -> None:
     if effect.after_work and effect.error is None:
-        raise Failure("Only an error can come after the work.", "Give one, such as REQUEST_TIMED_OUT.")
+        raise Failure("The after-work option requires an error.", "Specify one, such as REQUEST_TIMED_OUT.")
     if effect == Effect():
         raise Failure(
             "The fault has no effect.",
-            "Give an error, a delay, a hold or another effect: see kcli cluster fault --help",
+            "Specify an error, a delay, a hold or another effect: see kcli cluster fault --help",
         )
     if effect.alters_response and sum(map(bool, effect._replace(delay_ms=0))) > 1:
         raise Failure("A corrupt batch, a truncated batch or stale leaders can only be combined with a delay.")
     if sum((effect.error is not None, effect.close_connection, effect.lose_response)) > 1:
-        raise Failure("A fault has only one of an error, a closed connection and a lost response.")
+        raise Failure("A fault can have only one of these effects: an error, a closed connection, a lost response.")
     if effect.throttle_ms and (effect.close_connection or effect.lose_response):
-        raise Failure("A throttle time needs a response, and this fault closes the connection instead.")
+        raise Failure("A throttle time requires a response, but this fault closes the connection.")
     for request in requests if effect.throttle_ms else ():
         key = CLIENT_APIS[request]
         fields = wire.response_struct(key, wire.served_versions(key)[1]).fields
         if all(field.name != "throttle_time_ms" for field in fields):
-            raise Failure(f"The response to {request} has no throttle time.", "A delay works for every request.")
+            raise Failure(
+                f"The response to {request} has no throttle time.",
+                "Use a delay instead, which works for every request.",
+            )
 
 
 def _check_true_error(effect: Effect, broker_count: int | None) -> None:
     if effect.error is None or effect.error not in TRUE_ERRORS:
-        problem = "Only an error can be for real" if effect.error is None else f"{effect.error} cannot be for real"
-        raise Failure(f"{problem}.", f"These report a state that a fault can cause: {', '.join(TRUE_ERRORS)}.")
+        problem = (
+            "The for-real option requires an error"
+            if effect.error is None
+            else f"The for-real option does not support {effect.error}"
+        )
+        raise Failure(f"{problem}.", f"It supports these errors: {', '.join(TRUE_ERRORS)}.")
     change = TRUE_ERRORS[effect.error].change
     if effect.after_work and change is not StateChange.APPEND:
-        raise Failure(f"{effect.error} cannot come after the work if it is for real: the work would fail, too.")
+        raise Failure(
+            f"{effect.error} cannot be combined with both after-work and for-real, because processing the request "
+            "would fail."
+        )
     if broker_count == 1 and change in (StateChange.MOVE_LEADER, StateChange.MOVE_COORDINATOR):
-        raise Failure(f"{effect.error} cannot be for real with only one broker.", "Start a cluster with three brokers.")
+        raise Failure(
+            f"The for-real option needs more than one broker for {effect.error}.", "Start a cluster with three brokers."
+        )
 
 
 def _check_requests(selector: Selector, effect: Effect) -> None:
@@ -197,7 +220,9 @@ def _check_requests(selector: Selector, effect: Effect) -> None:
     possible = effect.possible_requests
     for request in selector.requests:
         if request not in possible:
-            raise Failure(f"{request} requests cannot get this: {effect}.", f"These can: {', '.join(possible)}.")
+            raise Failure(
+                f"This effect does not apply to {request} requests: {effect}.", f"It applies to: {', '.join(possible)}."
+            )
     if not selector.requests and (effect.alters_response or effect.for_real):
         kinds = selector.subject.keys()
         if not any(kinds <= subject_kinds(CLIENT_APIS[request]) for request in possible):
@@ -206,8 +231,8 @@ def _check_requests(selector: Selector, effect: Effect) -> None:
 
 def _check_whole_number(name: str, number: object, lowest: int, highest: float) -> None:
     if isinstance(number, bool) or not isinstance(number, int) or not lowest <= number <= highest:
-        bounds = f"from {lowest} on" if highest == math.inf else f"from {lowest} to {highest}"
-        raise Failure(f"{name} must be a whole number {bounds}, not {number!r}.")
+        bounds = f"of at least {lowest}" if highest == math.inf else f"from {lowest} to {highest}"
+        raise Failure(f"{name} must be an integer {bounds}, not {number!r}.")
 
 
 def _plain(name: object) -> str:

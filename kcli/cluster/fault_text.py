@@ -62,9 +62,9 @@ def untrue_error_notice(rule: Rule, option: str) -> str | None:
     effect, true_error = rule.effect, TRUE_ERRORS.get(str(rule.effect.error))
     if true_error is None or effect.for_real or (effect.after_work and true_error.change is StateChange.APPEND):
         return None
-    notice = f"Fault {rule.id} only sends {effect.error}, and the state stays: {true_error.change.value}."
+    notice = f"Fault {rule.id} only returns {effect.error} without causing its condition: {true_error.change.value}."
     can_be_true = {*rule.selector.requests} <= {*true_error.requests}
-    return f"{notice} To cause that state, too, add {option}." if can_be_true else notice
+    return f"{notice} To cause the condition as well, add {option}." if can_be_true else notice
 
 
 def rules_table(rules: Sequence[CountedRule]) -> str:

@@ -28,11 +28,11 @@ MAX_RULES = 100
 # A seed that kcli chooses is short enough to type.
 SEEDS = 100_000
 EFFECT_FLAGS = [name for name, kind in Effect.__annotations__.items() if kind is bool]
-FIRING_ADVICE = "Does the client send such a request? kcli cluster requests shows what it sends."
+FIRING_ADVICE = "Check that the client sends such a request: kcli cluster requests"
 
 
 class Selection(TypedDict, total=False):
-    """What a request must have, besides its name, to be selected. `node` is the broker that receives it."""
+    """The selectors that a request must match, in addition to its name. `node` is the broker that receives it."""
 
     topic: str | None
     partition: int | None
@@ -43,20 +43,20 @@ class Selection(TypedDict, total=False):
 
 
 class FaultOptions(Selection, total=False):
-    """What a fault selects, what it does, and when.
+    """The selectors, effect and limits of a fault.
 
-    error             its name or number; the request is not carried out, unless `after_work` is set
-    for_real          cause the state that the error reports: remove the member, fence the producer, move the leader
-    hold              do nothing with the request until `release`, and then carry it out, even if its client has gone
+    error             return this error (a name or a code); the request is only processed with `after_work`
+    for_real          also cause the error's condition: remove the member, fence the producer, move the leader
+    hold              suspend the request until `release`, then process it, even if its client has disconnected
     corrupt           flip a bit in the first batch of a Fetch response
-    truncate          cut off the last batch of a Fetch response
-    stale             let Metadata responses have the leaders and epochs from when the fault was added
-    close_connection  close the connection, and do nothing
-    lose_response     carry out the request, and close the connection instead of answering
-    delay, throttle   seconds: hold back the response; put a throttle time into it
-    random            a mix of faults that a correct application survives, with changes of leaders
-    times, skip       fire only so often in the whole cluster; let so many requests pass first
-    probability       from 0 to 1; the same `seed` hits the same requests
+    truncate          truncate the last batch of a Fetch response
+    stale             freeze the leaders and epochs in Metadata responses
+    close_connection  close the connection without processing the request
+    lose_response     process the request, then close the connection without a response
+    delay, throttle   in seconds: delay the response; return a throttle time
+    random            a mix of faults and leader changes that a correct application survives
+    times, skip       fire at most this many times across the cluster; skip this many matching requests first
+    probability       from 0 to 1; the same `seed` selects the same requests
     """
 
     error: str | int | None
@@ -80,7 +80,7 @@ class FaultOptions(Selection, total=False):
 def make_selector(cluster: LocalCluster, request: str | Sequence[str], options: Selection, known: type) -> Selector:
     """The selector that a user has described. Raises Failure, and TypeError for an option that `known` lacks."""
     for name in options.keys() - known.__annotations__.keys():
-        raise TypeError(f"There is no argument '{name}'. {did_you_mean(name, known.__annotations__) or ''}".rstrip())
+        raise TypeError(f"Unknown argument '{name}'. {did_you_mean(name, known.__annotations__) or ''}".rstrip())
     requests = (request,) if isinstance(request, str) else tuple(request)
     selector = Selector(requests, **{name: options.get(name) for name in Selection.__annotations__})  # type: ignore[arg-type]
     return fault_plan.checked_selector(selector, _brokers(cluster))
@@ -123,7 +123,7 @@ def add_rule(cluster: LocalCluster, rule: Rule) -> Rule:
         former = _read_rules(cluster)
         if len(former.rules) >= MAX_RULES:
             raise Failure(
-                f"The cluster has {MAX_RULES} faults, and cannot have more.",
+                f"The cluster already has the maximum of {MAX_RULES} faults.",
                 f"Remove them with: kcli cluster fault --clear{dir_option(cluster)}",
             )
         rule = rule._replace(id=former.last_id + 1)
@@ -158,14 +158,14 @@ def never_fired(cluster: LocalCluster) -> list[str]:
 
 
 def _describe_unfired(rules: Sequence[CountedRule]) -> list[str]:
-    return [f"Fault {rule.id} has never fired: {rule_text(rule)}." for rule, fired in rules if not fired]
+    return [f"Fault {rule.id} never fired: {rule_text(rule)}." for rule, fired in rules if not fired]
 
 
 def wait_until_fired(cluster: LocalCluster, rule: Rule, times: int, timeout_s: float) -> int:
     """Wait until a rule has fired at least so often, and has caused its state. Returns the count. Raises Failure."""
     if type(times) is not int or not 1 <= times <= (rule.times or times):
         limit = "" if rule.times is None else f", and fault {rule.id} fires at most {count_of(rule.times, 'time')}"
-        raise Failure(f"Cannot wait for {times!r} times: it must be a whole number from 1 on{limit}.")
+        raise Failure(f"Cannot wait for {times!r} times: the count must be a positive integer{limit}.")
 
     def check() -> int:
         if (fired := fired_count(cluster, rule)) < times:
@@ -249,13 +249,13 @@ def fired_count(cluster: LocalCluster, rule: Rule) -> int:
 
 
 class Fault:
-    """A rule that is in force from its creation until `clear`, or until the end of its `with` block.
+    """A fault that is active from its creation until `clear`, or until the end of its `with` block.
 
-    The end of the block raises AssertionError if the rule has never fired: the test would have proved nothing.
+    The end of the block raises AssertionError if the fault never fired, because the test then proved nothing.
     """
 
     def __init__(self, cluster: LocalCluster, request: str | Sequence[str], **options: Unpack[FaultOptions]) -> None:
-        """Add the rule. Raises Failure if it makes no sense, or a node does not confirm it."""
+        """Add the fault. Raises Failure if its options are invalid, or a node does not confirm it."""
         self._cluster = cluster
         self.rule = add_rule(cluster, make_rule(cluster, request, options))
         self._fired = 0
@@ -263,7 +263,7 @@ class Fault:
 
     @property
     def fired(self) -> int:
-        """How often it has fired so far, in the whole cluster."""
+        """How often the fault has fired so far, across the cluster."""
         if not self._is_cleared:
             # The count of a rule that something else has removed is gone after many further rules.
             self._fired = max(self._fired, fired_count(self._cluster, self.rule))
@@ -271,18 +271,18 @@ class Fault:
 
     @fails_at_caller
     def wait(self, times: int = 1, *, timeout: float = TIMEOUT_S) -> None:
-        """Wait until it has fired at least so often: a request is held, or the state of an error has been caused."""
+        """Wait until the fault has fired this many times: the request is held, or the error's condition exists."""
         wait_until_fired(self._cluster, self.rule, times, checked_timeout(timeout))
 
     @fails_at_caller
     def release(self) -> None:
-        """Carry out the requests that it holds, and hold no more."""
+        """Process the held requests, and stop holding new ones."""
         if not self.rule.effect.hold:
             raise Failure(f"Fault {self.rule.id} holds no requests.", "Add it with hold=True, or end it with clear().")
         release_rules(self._cluster, [self.rule.id])
 
     def clear(self) -> None:
-        """End the rule on all nodes. Requests that it holds are carried out."""
+        """Remove the fault from all nodes. Held requests are processed."""
         if not self._is_cleared:
             removed = remove_rules(self._cluster, [self.rule.id])
             self._fired = removed[0].fired if removed else self.fired
@@ -296,8 +296,8 @@ class Fault:
         self.clear()
         if error is None and not self.fired:
             raise AssertionError(
-                f"The fault has never fired: {rule_text(self.rule)}."
-                " Does the block wait for its requests, for example with flush()? cluster.requests() shows them."
+                f"The fault never fired: {rule_text(self.rule)}. Make sure that the block waits for its requests, for "
+                "example with flush(). cluster.requests() shows what clients send."
             )
 
     def __repr__(self) -> str:
@@ -318,7 +318,7 @@ def _read_rules(cluster: LocalCluster) -> RulesFile:
         return RulesFile()
     except ValueError as error:
         advice = f"Remove all faults with: kcli cluster fault --clear{dir_option(cluster)}"
-        raise _DamagedRules(f"{path} is damaged.", advice) from error
+        raise _DamagedRules(f"{path} is corrupt.", advice) from error
 
 
 def _write_rules(cluster: LocalCluster, contents: RulesFile) -> None:

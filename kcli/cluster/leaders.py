@@ -46,7 +46,7 @@ def move_leader(cluster: LocalCluster, topic: str, partition: int, to: int, time
     if to not in replicas:
         raise Failure(
             f"Broker {to} has no replica of {topic}-{partition}: its replicas are {', '.join(map(str, replicas))}.",
-            "Choose one of them, or move a replica there first: kcli reassign --help",
+            "Choose one of them, or reassign the partition first: kcli reassign --help",
         )
     _move(cluster, view, topic, partition, to, timeout_s)
 
@@ -85,10 +85,10 @@ def _coordinator_partition(
 ) -> tuple[_TopicView, str, int]:
     keys = [key for key in subject if key is not None]
     if len(keys) != 1:
-        raise Failure("A coordinator is that of either a group or a transactional id: specify exactly one of them.")
+        raise Failure("Specify exactly one of a group and a transactional id.")
     topic = TRANSACTIONS_TOPIC if subject.group is None else OFFSETS_TOPIC
     if not (isinstance(keys[0], str) and keys[0] and spelling.is_text(keys[0])):
-        raise Failure(f"There can be no {subject}.", "Is it a variable that is not set?")
+        raise Failure(f"The {subject} is invalid.", "Is a shell variable unset?")
     view = _describe(cluster, topic)
     if not view.partitions:
         approve_creation()
@@ -134,4 +134,4 @@ def _move(cluster: LocalCluster, view: _TopicView, topic: str, partition: int, t
 def _send(cluster: LocalCluster, view: _TopicView, name: str, arguments: dict[str, object], timeout_s: float) -> None:
     folder = cluster.folder(view.node)
     if not send_command([folder], name, arguments | {"timeout_s": timeout_s}, timeout_s=timeout_s + REPLY_S):
-        raise Failure(f"Node {view.node} is {folder.state().status}, and has not finished this.", "Try again.")
+        raise Failure(f"Node {view.node} is {folder.state().status}, and has not completed the move.", "Try again.")

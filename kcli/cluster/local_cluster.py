@@ -143,7 +143,9 @@ class LocalCluster:
             except BlockingIOError as error:
                 raise Failure(f"Another kcli cluster command is changing {self.path}.", "Try again.") from error
             except OSError as error:
-                raise Setup(f"Cannot use {self.path}: its disk has no locks ({error.strerror})") from error
+                raise Setup(
+                    f"Cannot use {self.path}: its file system does not support locks ({error.strerror})"
+                ) from error
             try:
                 yield
             finally:
@@ -205,13 +207,13 @@ def _check_path(path: str) -> None:
     try:
         path.encode()
     except UnicodeEncodeError:
-        problem = "bytes that are no text"
+        problem = "bytes that are not valid UTF-8"
     if problem:
         printable = path.encode("utf-8", "backslashreplace").decode()
         printable = "".join(char if ord(char) >= 32 else f"\\x{ord(char):02x}" for char in printable)
         raise Failure(
-            f"{printable}: the path of a cluster's folder cannot contain {problem}.",
-            "log.dirs in server.properties could not name it. Choose another folder: --dir DIR",
+            f"{printable}: the path of a cluster's directory cannot contain {problem}.",
+            "log.dirs does not support such a path. Choose another directory: --dir DIR",
         )
 
 

@@ -44,7 +44,7 @@ def clean_up(
 def check_topics(cluster: LocalCluster, topics: Sequence[str], policy: str, timeout_s: float) -> dict[str, int]:
     """The number of partitions of each topic. Raises Failure: one does not exist, or does not have this policy."""
     if not topics:
-        raise Failure("Name at least one topic.")
+        raise Failure("Specify at least one topic.")
     sync_metadata(cluster, timeout_s)
     with connect_to_running(cluster) as admin:
         partition_counts = {topic.name: len(topic.partitions) for topic in admin.describe_topics(topics)}

@@ -104,9 +104,9 @@ def claim_directories(settings: Mapping[str, str], node: str, last_folder: str) 
         owner = _read_note(os.path.join(path, OWNER_NOTE)) or last_folder
         if path in _directories_of(owner) and not os.path.samefile(owner, node):
             raise Failure(
-                f"{path} belongs to the cluster in {os.path.dirname(owner)}, of which this one is a copy: both would"
-                " write to the same records.",
-                f"Copy that directory, too, and name the copy in {os.path.join(node, SETTINGS)}.",
+                f"{path} belongs to the cluster in {os.path.dirname(owner)}, from which this one was copied: both "
+                "would write to the same logs.",
+                f"Copy that directory as well, and set the new path in {os.path.join(node, SETTINGS)}.",
             )
     for note in (os.path.join(node, PLACE_NOTE), *(os.path.join(path, OWNER_NOTE) for path in elsewhere)):
         if _read_note(note) != node:
@@ -145,8 +145,8 @@ def format_new_directories(settings: Mapping[str, str], node: str, node_id: int)
         raise Failure(
             f"{unformatted[0]} is not formatted, and a log directory that node {node_id} had is missing. Is its disk"
             " mounted?",
-            "If its records are lost for good: kcli storage format --ignore-formatted"
-            f" -t {formatted[0].cluster_id} -c {shlex.quote(os.path.join(node, SETTINGS))}",
+            "If its records are permanently lost: kcli storage format --ignore-formatted -t "
+            f"{formatted[0].cluster_id} -c {shlex.quote(os.path.join(node, SETTINGS))}",
         )
     for path in unformatted:
         with writing(path):

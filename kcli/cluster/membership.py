@@ -72,7 +72,7 @@ def tell_users_of_registry(cluster: LocalCluster) -> None:
 def check_count(count: int) -> None:
     """Raise Failure unless so many brokers can be added."""
     if count < 1:
-        raise Failure(f"--count {count}: the number of brokers to add is at least 1.")
+        raise Failure(f"--count {count}: the count must be at least 1.")
 
 
 def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Mapping[str, str]) -> list[NodeFolder]:
@@ -95,7 +95,7 @@ def add_brokers(cluster: LocalCluster, count: int, port: int | None, config: Map
     ]
     local.check_names([*nodes, *new_nodes])
     if (cluster_id := model.cluster_id) is None:
-        raise Failure(f"{model.data} does not say which cluster it belongs to.", "Put its meta.properties back.")
+        raise Failure(f"The cluster id of {model.data} is unknown.", "Restore its meta.properties.")
     _create_nodes(cluster, new_nodes, settings, cluster_id, config)
     return [cluster.folder(node.id) for node in new_nodes]
 
@@ -112,14 +112,15 @@ def change_addresses(cluster: LocalCluster, places: NodeAddresses) -> None:
     if before[0].login and {places.host, places.advertised} - {None, before[0].host, before[0].advertised}:
         raise Failure(
             "The certificate of a secured cluster is only valid for the host names that it was created with.",
-            "Remove the cluster and create it again, or add the name to ssl.keystore.* of its nodes by hand.",
+            "Wipe and recreate the cluster, or configure a keystore for the new name in each node's ssl.keystore.*.",
         )
     after = node_settings.assign_addresses(before, places, local.port_allocator(places.host or before[0].host))
     if after == before:
         return
     if running:
         raise Failure(
-            f"Node {running.node} is {running.state().status}, and addresses can only change while all are down.",
+            f"Node {running.node} is {running.state().status}, but addresses can only be changed while the cluster is "
+            "down.",
             f"First: kcli cluster down{dir_option(cluster)}",
         )
     local.check_names(after)
@@ -190,7 +191,7 @@ def _check_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
     label = f"Node {min(ids)}" if len(ids) == 1 else f"Nodes {', '.join(map(str, sorted(ids)))}"
     if topics is None and not force:
         raise Failure(
-            f"{label}: no other broker runs that could report which replicas are there.",
+            f"{label}: cannot check for replicas, because no other broker is running.",
             f"First: kcli cluster up{dir_option(cluster)}; or remove it with its data: --force",
         )
     bootstrap = f" --bootstrap-server {node_settings.bootstrap_servers([node for node in nodes if node.id not in ids])}"
@@ -198,8 +199,8 @@ def _check_removal(cluster: LocalCluster, folders: Sequence[NodeFolder], *, forc
     if with_replicas and not force:
         drain = f"kcli reassign drain {' '.join(map(str, sorted(ids)))} --execute{bootstrap}"
         raise Failure(
-            f"{label}: replicas of {count_of(with_replicas, 'partition')} are there.",
-            f"First: {drain}; or remove them, too: --force",
+            f"{label}: still holding replicas of {count_of(with_replicas, 'partition')}.",
+            f"First: {drain}; or delete the replicas as well: --force",
         )
     return _Removal(others, bootstrap, with_replicas, only_there)
 

@@ -7,7 +7,7 @@ from kcli.client.model import LocalNode
 from kcli.cluster.node_settings import connect_host
 from kcli.errors import Failure
 
-ADVICE = "Write it like this: kcli cluster partition 0,1 2,3"
+ADVICE = "For example: kcli cluster partition 0,1 2,3"
 
 
 def parse_sides(words: Sequence[str], nodes: Collection[int]) -> tuple[tuple[int, ...], ...]:
@@ -20,14 +20,14 @@ def parse_sides(words: Sequence[str], nodes: Collection[int]) -> tuple[tuple[int
         ids = [word for word in side.split(",") if word]
         for word in ids:
             if not (word.isascii() and word.isdigit()):
-                raise Failure(f"'{word}' is no node.", ADVICE)
+                raise Failure(f"'{word}' is not a node id.", ADVICE)
             if int(word) not in nodes:
                 known = ", ".join(map(str, sorted(nodes)))
                 raise Failure(f"The cluster has no node {int(word)}: it has {known}.", "See: kcli cluster status")
         if ids:
             sides.append(tuple(dict.fromkeys(map(int, ids))))
     if len(sides) < 2:
-        raise Failure("A partition has two sides or more.", ADVICE)
+        raise Failure("A network partition needs at least two sides.", ADVICE)
     repeated = [node for node, count in Counter(node for side in sides for node in side).items() if count > 1]
     if repeated:
         raise Failure(f"Node {repeated[0]} is on two sides.", ADVICE)

@@ -65,7 +65,7 @@ def check_channels(folders: Sequence[NodeFolder]) -> None:
         if not folder.has_channel and folder.is_alive:
             option = f"--dir {shlex.quote(os.path.dirname(folder.path))}"
             raise Failure(
-                f"Node {folder.node} was started by an earlier release of kcli, and cannot do this.",
+                f"Node {folder.node} was started by an earlier version of kcli that does not support this.",
                 f"Restart the nodes: kcli cluster down {option} && kcli cluster up {option}",
             )
 
@@ -89,7 +89,7 @@ def _wait_for_replies(
         if reply is None and folder.state().status == RUNNING:
             if time.monotonic() >= deadline:
                 raise Failure(
-                    f"Node {folder.node} has not confirmed the command {name} within {timeout_s:g} s.",
+                    f"Node {folder.node} did not confirm the command {name} within {timeout_s:g} s.",
                     f"See its log: {folder.log}",
                 )
             tick()

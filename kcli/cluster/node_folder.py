@@ -173,8 +173,8 @@ class NodeFolder:
         process = self._process()
         if process is not None and not processes.wait_for_exit(process, STOP_TIMEOUT_S, tick):
             raise Failure(
-                f"Node {self.node} (process {process.pid}) has not stopped within {STOP_TIMEOUT_S:.0f} s.",
-                f"See kcli cluster logs {self.node}; kcli cluster kill {self.node} ends it at once.",
+                f"Node {self.node} (process {process.pid}) did not stop within {STOP_TIMEOUT_S:.0f} s.",
+                f"See kcli cluster logs {self.node}, or force it with kcli cluster kill {self.node}.",
             )
         if os.path.exists(self._process_record):
             os.remove(self._process_record)
@@ -186,7 +186,7 @@ class NodeFolder:
             return False
         self._record_stop_request(False)
         if not processes.wait_for_exit(process, STOP_TIMEOUT_S):
-            raise Failure(f"Node {self.node} (process {process.pid}) still runs after kill -9.")
+            raise Failure(f"Node {self.node} (process {process.pid}) is still running after kill -9.")
         return True
 
     def _process(self) -> Process | None:
@@ -202,8 +202,8 @@ class NodeFolder:
         holders = (processes.lock_holder(os.path.join(path, LOCK)) for path in self.log_dirs)
         pid = next(filter(None, holders), None)
         raise Failure(
-            f"Node {self.node} runs, but kcli cluster has not started it here.",
-            "Stop it where it was started, as in its container" + (f", or with: kill {pid}" if pid else "."),
+            f"Node {self.node} is running, but was not started here by kcli cluster.",
+            "Stop it where it was started, such as in its container" + (f", or with: kill {pid}" if pid else "."),
         )
 
     def _record_stop_request(self, requested: bool) -> None:

@@ -64,9 +64,9 @@ def parse_config(texts: Sequence[str]) -> dict[str, str]:
     for text in texts:
         name, equals, value = (part.strip() for part in text.partition("="))
         if not equals or not name:
-            raise Failure(f"--config {text}: not a setting", "Write it as NAME=VALUE.")
+            raise Failure(f"--config {text}: invalid config", "Use the format NAME=VALUE.")
         if name == REGISTRY:
-            raise Failure(f"--config {text}: each broker needs a port of its own", "Use: --schema-registry PORT")
+            raise Failure(f"--config {text}: each broker needs its own port", "Use: --schema-registry PORT")
         if name in RESERVED:
             raise Failure(f"--config {text}: kcli cluster sets {name} itself, for each node")
         settings[name] = value
@@ -101,7 +101,7 @@ def plan_nodes(
     """
     for count, option in ((brokers, "--brokers"), (controllers, "--controllers")):
         if count is not None and count < 1:
-            raise Failure(f"{option} {count}: a cluster has at least one.")
+            raise Failure(f"{option} {count}: must be at least 1.")
     count = brokers + (controllers or 0)
     _check_size(count)
     nodes = []
@@ -134,7 +134,9 @@ def assign_addresses(
             node: allocate(port if port < FIRST_CONNECTION_PORT else 0) for node, port in controller_ports.items()
         }
     if shared := {*broker_ports.values()} & {*controller_ports.values()}:
-        raise Failure(f"Port {min(shared)} would be a broker's and a controller's.", "See: --port, --controller-port")
+        raise Failure(
+            f"Port {min(shared)} would be used by both a broker and a controller.", "See: --port, --controller-port"
+        )
     registry_ports = _registry_ports(nodes, places, {*broker_ports.values(), *controller_ports.values()}, allocate_port)
     return tuple(
         node._replace(
@@ -160,7 +162,9 @@ def _registry_ports(
         allocate = _allocator_avoiding(other_ports, allocate_port)
         ports = {node.id: allocate(node.registry_port or 0) for node in brokers}
     if shared := other_ports & {*ports.values()}:
-        raise Failure(f"Port {min(shared)} would be a node's and the schema registry's.", "See: --schema-registry PORT")
+        raise Failure(
+            f"Port {min(shared)} would be used by both a node and the schema registry.", "See: --schema-registry PORT"
+        )
     return ports
 
 
@@ -199,7 +203,7 @@ def plan_new_brokers(
     last, allocate = max(node.port or 0 for node in brokers), _allocator_avoiding(used_ports, allocate_port)
     requested = _consecutive_ports("--port", port, ids)
     if conflicts := used_ports & {*requested.values()}:
-        raise Failure(f"--port {port}: port {min(conflicts)} is another node's.")
+        raise Failure(f"--port {port}: port {min(conflicts)} is used by another node.")
     next_ports = {id_: last + 1 + index if last + index < LAST_PORT else 0 for index, id_ in enumerate(ids)}
     last_registry_port = max(node.registry_port or 0 for node in brokers)
     allocate_other = _allocator_avoiding({*used_ports, *requested.values(), *next_ports.values()}, allocate_port)
@@ -364,8 +368,10 @@ def check_removable(nodes: Sequence[Node], ids: Collection[int]) -> None:
     for node in nodes:
         if node.id in ids and CONTROLLER in node.roles:
             raise Failure(
-                f"Node {node.id} is a controller, and a local cluster keeps its controllers.",
-                f"To stop it for some time: kcli cluster stop {node.id}",
+                f"Node {node.id} is a controller, and the controllers of a local cluster cannot be removed.",
+                f"To stop it temporarily: kcli cluster stop {node.id}",
             )
     if not any(BROKER in node.roles for node in nodes if node.id not in ids):
-        raise Failure("A cluster needs a broker.", "To remove the whole cluster: kcli cluster down; kcli cluster wipe")
+        raise Failure(
+            "A cluster needs at least one broker.", "To remove the whole cluster: kcli cluster down; kcli cluster wipe"
+        )

@@ -89,8 +89,8 @@ def _check_majority(folder: NodeFolder) -> None:
     missing = [str(other.node) for other in controllers if other.state().status not in (RUNNING, STOPPING)]
     if len(missing) * 2 >= len(controllers):
         raise Failure(
-            f"Node {folder.node} has started, and waits until a majority of the controllers runs:"
-            f" {', '.join(missing)} of {', '.join(str(other.node) for other in controllers)} do not.",
+            f"Node {folder.node} has started and is waiting for a majority of the controllers. Not running: "
+            f"{', '.join(missing)} (of {', '.join(str(other.node) for other in controllers)}).",
             f"See: kcli cluster start {' '.join(missing)}{dir_option(cluster)}",
         )
 
@@ -102,8 +102,8 @@ def _check_identity(folder: NodeFolder) -> None:
         return
     if ports.broker_identity(*node_settings.address(node), node.login) not in (None, (folder.cluster_id, node.id)):
         raise PortTaken(
-            f"Node {node.id} is up, but another server answers at {node_settings.bootstrap_servers([node])}.",
-            "Something else receives the connections to that port, like the published port of a container.",
+            f"Node {node.id} is up, but another server responds at {node_settings.bootstrap_servers([node])}.",
+            "Something else is receiving connections on that port, such as a container that publishes it.",
         )
 
 
@@ -188,8 +188,8 @@ def read_node(folder: NodeFolder) -> LocalNode:
     except (KeyError, ValueError) as error:
         problem = f"{error.args[0]} is missing" if isinstance(error, KeyError) else error
         raise Failure(
-            f"{folder.settings} is not what kcli cluster wrote: {problem}",
-            "Correct it by hand, or remove the cluster's folder and create the cluster again.",
+            f"{folder.settings} has unexpected contents: {problem}",
+            "Correct the file, or delete the cluster's directory and recreate the cluster.",
         ) from error
 
 

@@ -49,5 +49,5 @@ def _route(folder: NodeFolder) -> str | None:
 
 def not_running(cluster: LocalCluster) -> Failure:
     return Failure(
-        f"No broker of the cluster in {cluster.path} runs.", f"See: kcli cluster status{dir_option(cluster)}"
+        f"No broker of the cluster in {cluster.path} is running.", f"See: kcli cluster status{dir_option(cluster)}"
     )

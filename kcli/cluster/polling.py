@@ -13,8 +13,8 @@ V = TypeVar("V")
 
 FIRST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
 BLOCKED_LOOP = (
-    "This wait blocks the running event loop, and any client that is one of its tasks."
-    " Call it in a thread instead, as in: await asyncio.to_thread(cluster.wait_for_group, group)"
+    "This wait blocks the running event loop, including any client that runs on it. Call it in a thread instead: "
+    "await asyncio.to_thread(cluster.wait_for_group, group)"
 )
 
 

@@ -62,7 +62,7 @@ def port_problem(host: str, port: int) -> str | None:
                 return f"Port {port} cannot be used: {error.strerror}."
             could_listen = True
     if not could_listen:
-        raise Failure(f"{host} is no address of this machine.", "See: ip address (on a Mac: ifconfig)")
+        raise Failure(f"{host} is not an address of this machine.", "See: ip address (on a Mac: ifconfig)")
     # BSD and macOS let a server listen at one address although another one listens at the same port of all addresses.
     return _in_use(port) if sys.platform != "linux" and accepts_connections(host, port) else None
 
@@ -73,9 +73,9 @@ def resolve_host(host: str, port: int = 0) -> Iterable[tuple[int, int, int, str,
         return socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
     except OSError as error:
         if host != "localhost":
-            raise Failure(f"{host} has no address here: {error.strerror}.") from error
+            raise Failure(f"Cannot resolve {host}: {error.strerror}.") from error
         raise Failure(
-            "localhost has no address on this machine: /etc/hosts lacks the line '127.0.0.1 localhost'.",
+            "Cannot resolve localhost: /etc/hosts lacks the line '127.0.0.1 localhost'.",
             "Add it, or use the address itself: kcli cluster up --host 127.0.0.1",
         ) from error
 
@@ -89,8 +89,8 @@ def _in_use(port: int) -> str:
     if holder.state == LISTEN:
         return f"Port {port} is in use{by}."
     if holder.state == TIME_WAIT:
-        return f"Port {port} was used by a connection that has ended; the system releases it within a minute."
-    return f"Port {port} is the local port of a connection{by}, and free when that ends."
+        return f"Port {port} was used by a recently closed connection; the system releases it within a minute."
+    return f"Port {port} is the local port of a connection{by}, and becomes free when that closes."
 
 
 def find_free_port(host: str, avoid: frozenset[int]) -> int:

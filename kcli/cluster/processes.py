@@ -18,7 +18,7 @@ from kcli.cluster.atomic_files import writing
 from kcli.errors import Failure
 
 POLL_S = 0.02
-PROCESS_LIMIT = "The limit is that of ulimit -u, or the pids limit of a container."
+PROCESS_LIMIT = "The limit comes from ulimit -u, or from the container's pids limit."
 ENDED_STATES = ("Z", "X", "x")
 _children: list["subprocess.Popen[bytes]"] = []  # kept so that those that end before us can be reaped
 _end_signals: dict[int, int] = {}  # pid -> the signal that ended the process
@@ -62,7 +62,7 @@ def fork_errors() -> Iterator[None]:
     try:
         yield
     except BlockingIOError as error:
-        raise Failure("The system allows no more processes here.", PROCESS_LIMIT) from error
+        raise Failure("The system's process limit is reached.", PROCESS_LIMIT) from error
 
 
 def spawn(

@@ -16,15 +16,15 @@ PLAIN_TEXT = re.compile(r"[\w.:/@*+-]+|\[hidden\]", re.ASCII)
 
 
 class RecordedRequest(NamedTuple):
-    """A request of a client, and what became of it. `str` gives the line that `kcli cluster requests` prints.
+    """A client request and its outcome. `str` gives the line that `kcli cluster requests` prints.
 
-    time_ns      when the node received it, since 1970
+    time_ns      when the node received it, in nanoseconds since the epoch
     api          Kafka's name of the request, such as "Produce"
-    fields       by the names in Kafka's protocol, as "acks" and "topic_data"; None: there are too many to record
-    error_rows   the names of the errors in the response, each with its rows: {"OFFSET_OUT_OF_RANGE": ["orders-0"]}
+    fields       keyed by protocol name, such as "acks" and "topic_data"; None if there are too many to record
+    error_rows   the topics, partitions or groups of each error: {"OFFSET_OUT_OF_RANGE": ["orders-0"]}
     outcome      "answered", "connection closed", or "no response expected" (acks=0)
-    faults       the ids of the fault rules that have fired for it
-    duration_ms  until its response was ready
+    faults       the ids of the faults that it triggered
+    duration_ms  the time until its response was ready
     """
 
     time_ns: int

@@ -29,9 +29,9 @@ from kcli_server.model.cluster_folder import RECORDINGS, UNFINISHED_SUFFIX, WATC
 
 
 class Recording(Sequence[RecordedRequest]):
-    """The selected requests that have ended between its creation and `close`, or the end of its `with` block.
+    """The matching requests that completed between its creation and `close`, or the end of its `with` block.
 
-    It is a sequence, in the order in which the requests arrived, and can be read while it is open, too. Reading raises
+    It is a sequence, in the order in which the requests arrived, and can be read while it is recording. Reading raises
     Failure if requests are missing because the nodes had reached their limit on disk.
 
     errors_only  record only responses with errors, and requests for which a fault has fired. The fast paths then stay
@@ -77,13 +77,13 @@ class Recording(Sequence[RecordedRequest]):
         return os.path.exists(os.path.join(self._folder, WATCHER))
 
     def take(self) -> list[RecordedRequest]:
-        """Remove the requests that have been recorded so far, and return them. It does not mind gaps."""
+        """Remove the requests that have been recorded so far, and return them. Missing requests raise no error."""
         self._read()
         requests, self._requests = self._requests, []
         return requests
 
     def last(self, count: int) -> list[RecordedRequest]:
-        """The newest requests. It does not mind gaps."""
+        """The newest requests. Missing requests raise no error."""
         self._read()
         return self._requests[max(len(self._requests) - count, 0) :]
 
@@ -130,8 +130,8 @@ class Recording(Sequence[RecordedRequest]):
         self._read()
         if self.has_gaps:
             raise Failure(
-                "Requests are missing: there were more than the nodes keep on disk.",
-                "Select fewer of them, or call take() from time to time.",
+                "Some requests are missing because the nodes' buffers overflowed.",
+                "Select fewer requests, or call take() regularly.",
             )
         return self._requests
 

@@ -76,9 +76,9 @@ def authority_of(settings: Mapping[str, str]) -> str:
 def check_user(name: str) -> None:
     """Check that a new user can have this name. Raises Failure."""
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._@-]*", name):
-        raise Failure(f"'{name}' is no name for a user.", "A name consists of letters, digits, and . _ @ -")
+        raise Failure(f"'{name}' is not a valid username.", "Use only letters, digits, and . _ @ -")
     if name in (NODE, ADMIN):
-        raise Failure(f"{name} is a user of the cluster itself.", "Choose another name.")
+        raise Failure(f"The username {name} is reserved for the cluster.", "Choose another name.")
 
 
 def login(settings: Mapping[str, str]) -> Mapping[str, str]:

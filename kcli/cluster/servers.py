@@ -136,7 +136,7 @@ def wait_ready(server: StartingServer, label: str, tick: Callable[[], None]) -> 
 
 
 def not_ready_failure(server: StartingServer, label: str) -> Failure:
-    message = f"{label} does not serve clients after {START_TIMEOUT_S:.0f} s, but its process still runs."
+    message = f"{label} is not serving clients after {START_TIMEOUT_S:.0f} s, but its process is still running."
     return _startup_failure(server, message)
 
 
@@ -144,13 +144,13 @@ def ended_failure(server: StartingServer, label: str) -> Failure:
     processes.wait_for_exit(server.process, EXIT_TIMEOUT_S)
     signal = processes.terminating_signal(server.process)
     how = f"was ended by {signal}" if signal else "ended"
-    return _startup_failure(server, f"{label} {how} while it started.")
+    return _startup_failure(server, f"{label} {how} during startup.")
 
 
 def _startup_failure(server: StartingServer, message: str) -> Failure:
     lines = log_tail(server.log, server.log_start)
     if processes.terminating_signal(server.process) == "SIGABRT":
-        lines.append(f"Usually this means that the server may not start threads. {processes.PROCESS_LIMIT}")
+        lines.append(f"This usually means that the server cannot create threads. {processes.PROCESS_LIMIT}")
     return Failure(message, "\n".join([*lines, f"Its log: {server.log}"]))
 
 

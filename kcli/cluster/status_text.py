@@ -70,7 +70,7 @@ def up(
             f"  use it   kcli context set local --bootstrap-server {bootstrap}"
             f" --command-config {shlex.quote(admin_properties)}",
             "           kcli context use local",
-            f"  others   --command-config {user}, with the rights that you give them:",
+            f"  others   --command-config {user}, with the permissions that you grant:",
             f"           {rights}",
         ]
     elif not is_default:

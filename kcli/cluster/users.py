@@ -28,7 +28,9 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
         )
     brokers = [node for node in responding_nodes(folders) if node.port is not None]
     if not brokers:
-        raise Failure("No broker runs that could create a user.", f"First: kcli cluster up{dir_option(cluster)}")
+        raise Failure(
+            "Cannot create a user, because no broker is running.", f"First: kcli cluster up{dir_option(cluster)}"
+        )
     password, salt = secrets.token_urlsafe(18), secrets.token_bytes(SALT_BYTES)
     salted_password = hashlib.pbkdf2_hmac("sha512", password.encode(), salt, ITERATIONS)
     credential = NewScram(security_settings.MECHANISM, ITERATIONS, salt, salted_password)
@@ -37,7 +39,7 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
         if isinstance(existing, Refused):
             raise existing
         if existing and not renew:
-            raise Failure(f"User {user} exists already.", "--renew replaces its password.")
+            raise Failure(f"User {user} already exists.", "--renew replaces its password.")
         if dry_run:
             return cluster.client_properties(user)
         admin.alter_user_scram_credentials(user, [credential], [])

@@ -28,13 +28,13 @@ EXAMPLES = """
 @click.command(cls=options.Tool, examples=EXAMPLES)
 @click.argument("config", metavar="server.properties", required=False)
 @click.option(
-    "--daemon", is_flag=True, help="Start it in the background; return when it answers or waits for other controllers."
+    "--daemon",
+    is_flag=True,
+    help="Run in the background; return when the server responds or is waiting for other controllers.",
 )
-@click.option(
-    "--override", metavar="NAME=VALUE", multiple=True, help="A setting that replaces the one in the file; repeatable."
-)
+@click.option("--override", metavar="NAME=VALUE", multiple=True, help="Override a config from the file; repeatable.")
 def command(config: str | None, daemon: bool, override: Sequence[str]) -> None:
-    """Start a server. Its log is printed; with -daemon it is written to a file, whose path is printed.
+    """Start a server and print its log. With -daemon, write the log to a file and print its path.
 
     With -daemon and LOG_DIR set, the log is $LOG_DIR/kafkaServer.out. Ctrl-C or kcli server-stop stops the server.
     """
@@ -64,7 +64,7 @@ def _control_folder(settings: Mapping[str, str]) -> NodeFolder | None:
     try:
         return container_node.create_folder(settings)
     except Failure as failure:
-        print_message(f"{failure.message}\nSo kcli cluster cannot control this node.")
+        print_message(f"{failure.message}\nkcli cluster will not be able to control this node.")
         return None
 
 
@@ -103,7 +103,7 @@ def _record(process: Process, node: str, roles: str, config: str, control_folder
         servers.record_server(process, node, roles, os.path.abspath(config))
     except Failure as failure:
         stop_command = f"kill {process.pid}"
-        print_message(f"{failure.message}\nSo kcli server-stop will not find this server. Stop it with: {stop_command}")
+        print_message(f"{failure.message}\nkcli server-stop will not find this server. Stop it with: {stop_command}")
         return stop_command
     return f"kcli server-stop --node-id={node}"
 

@@ -21,13 +21,13 @@ STOP_TIMEOUT_S = 60.0
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
-@click.option("--process-role", metavar="ROLE", help="Only servers whose process.roles is this.")
-@click.option("--node-id", metavar="N", help="Only the server whose node.id is this.")
+@click.option("--process-role", metavar="ROLE", help="Stop only servers with these process.roles.")
+@click.option("--node-id", metavar="N", help="Stop only the server with this node.id.")
 @options.output
 def command(process_role: str | None, node_id: str | None) -> Report:
-    """Stop the servers of this user that kcli server-start started, and wait until they have exited.
+    """Stop this user's servers that were started with kcli server-start, and wait until they have exited.
 
-    $SIGNAL names another signal than TERM. Nodes of a local cluster are stopped with kcli cluster down.
+    Set $SIGNAL to send a signal other than TERM. To stop a local cluster, use kcli cluster down.
     """
     if process_role and node_id:
         print_message(NODE_ID_PRECEDENCE, on_stdout=True)
@@ -47,8 +47,8 @@ def command(process_role: str | None, node_id: str | None) -> Report:
     for server in chosen:
         if not processes.wait_for_exit(server.process, STOP_TIMEOUT_S):
             raise Failure(
-                f"Server {server.node} (process {server.process.pid}) has not stopped within {STOP_TIMEOUT_S:.0f} s.",
-                "SIGNAL=KILL kcli server-stop ends it at once.",
+                f"Server {server.node} (process {server.process.pid}) did not stop within {STOP_TIMEOUT_S:.0f} s.",
+                "To force it: SIGNAL=KILL kcli server-stop",
             )
         servers.forget_server(server)
     return Report(

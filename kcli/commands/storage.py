@@ -36,7 +36,7 @@ def command() -> None:
 
 
 @command.command(examples="kcli storage info -c server.properties")
-@click.option("--config", "-c", metavar="FILE", required=True, help="The server's properties.")
+@click.option("--config", "-c", metavar="FILE", required=True, help="The server's properties file.")
 @options.output
 def info(config: str) -> Report:
     """Show the state of a server's log directories, and their problems."""
@@ -50,19 +50,19 @@ def info(config: str) -> Report:
 @command.command(
     "format", exclusive=QUORUMS, examples="\n".join(line for line in EXAMPLES.splitlines() if "storage format" in line)
 )
-@click.option("--config", "-c", metavar="FILE", required=True, help="The server's properties.")
+@click.option("--config", "-c", metavar="FILE", required=True, help="The server's properties file.")
 @click.option("--cluster-id", "-t", metavar="ID", required=True, help="The cluster's id; random-uuid generates one.")
 @click.option(
     "--add-scram",
     "-S",
     metavar="SCRAM-SHA-256=[name=..,password=..]",
     multiple=True,
-    help="A user that the new cluster will have; repeatable.",
+    help="Add SCRAM credentials for a user of the new cluster; repeatable.",
 )
 @click.option("--ignore-formatted", "-g", is_flag=True, help="Keep formatted directories, and format the others.")
 @click.option("--release-version", "-r", metavar="X.Y[-IVn]", help="The metadata version. Default: 4.4-IV2.")
 @click.option("--feature", "-f", metavar="NAME=LEVEL", multiple=True, help="The level of a feature; repeatable.")
-@click.option("--standalone", "-s", is_flag=True, help="Create a dynamic quorum with this controller alone.")
+@click.option("--standalone", "-s", is_flag=True, help="Create a dynamic quorum with only this controller.")
 @click.option("--no-initial-controllers", "-N", is_flag=True, help="Join a dynamic quorum that other nodes create.")
 @click.option(
     "--initial-controllers", "-I", metavar="ID@HOST:PORT:UUID,...", help="The controllers of the dynamic quorum."
@@ -171,8 +171,8 @@ def _warn_of_missing(node: "FormattedNode", directories: Sequence[LogDir]) -> No
         return  # the node reports problems with its metadata log when it starts
     if missing:
         print_message(
-            f"Node {node.id} had a log directory that is missing now (directory.id={min(missing)}). Is its disk"
-            " mounted? The directories that are formatted now start empty."
+            f"A log directory of node {node.id} is missing (directory.id={min(missing)}). Is its disk mounted? The "
+            "newly formatted directories start empty."
         )
 
 
@@ -180,7 +180,7 @@ def _warn_of_missing(node: "FormattedNode", directories: Sequence[LogDir]) -> No
 @click.option("--release-version", "-r", metavar="X.Y[-IVn]", help="Default: the latest, 4.4-IV2.")
 @options.output
 def version_mapping(release_version: str | None) -> Report:
-    """Show the levels of the features in a new cluster of a release."""
+    """Show the default feature levels of a release."""
     from kcli.server_files import features
 
     levels = features.release_levels(release_version)
@@ -189,11 +189,11 @@ def version_mapping(release_version: str | None) -> Report:
 
 @command.command("feature-dependencies", examples="kcli storage feature-dependencies --feature transaction.version=2")
 @click.option(
-    "--feature", "-f", metavar="NAME=LEVEL", multiple=True, required=True, help="A level of a feature; repeatable."
+    "--feature", "-f", metavar="NAME=LEVEL", multiple=True, required=True, help="A feature and its level; repeatable."
 )
 @options.output
 def feature_dependencies(feature: Sequence[str]) -> Report:
-    """Show which other features a level needs."""
+    """Show the dependencies of a feature level."""
     from kcli.server_files import features
 
     rows = [features.dependencies(*plan.parse_dependency(text)) for text in feature]

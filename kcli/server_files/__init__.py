@@ -106,10 +106,8 @@ def unknown_node_settings(settings: Mapping[str, str]) -> tuple[str, ...]:
             suggestion = (
                 f"Did you mean {TOPIC[name].synonyms[0][0]}?" if name in TOPIC and TOPIC[name].synonyms else None
             )
-            advice = (
-                suggestion or did_you_mean(name, list(BROKER)) or "Names are those of Apache Kafka's broker settings."
-            )
-            lines.append(f"--config {name}={value}: there is no such setting; it is ignored. {advice}")
+            advice = suggestion or did_you_mean(name, list(BROKER)) or "Use the names of Apache Kafka's broker configs."
+            lines.append(f"--config {name}={value}: this config is unknown and will be ignored. {advice}")
     return tuple(lines)
 
 

@@ -66,7 +66,9 @@ def load_directory(path: str) -> LoadedImage:
     """
     folder = metadata_folder(path)
     if folder is None:
-        raise Failure(f"{path} has no {FOLDER}", "Name the log.dirs of a node, or its metadata.log.dir if it has one.")
+        raise Failure(
+            f"{path} has no {FOLDER}", "Specify a node's log directory, or its metadata.log.dir if that is set."
+        )
     try:
         snapshots, segments = Snapshots(OsDisk(), folder).ids(), _segments(folder)
     except OSError as error:
@@ -163,7 +165,7 @@ class _Reading:
                         self._batch(f"{path}: position {at}", head, data)
                     self.next_offset = max(self.next_offset, head.next_offset)
         except IsADirectoryError as error:
-            raise Failure(f"{path} is a directory", f"Type: --directory {path}") from error
+            raise Failure(f"{path} is a directory", f"Use: --directory {path}") from error
         except OSError as error:
             raise Failure(f"Cannot read {path}: {error.strerror}") from error
         except _Damage as damage:
@@ -185,7 +187,7 @@ class _Reading:
                 self._replay(decode(record.value or b""))
             except (Rejected, InconsistentRecord) as error:
                 reason = error.message if isinstance(error, Rejected) else error
-                self._invalid_records.append(f"{place}: the record at offset {record.offset} is left out: {reason}")
+                self._invalid_records.append(f"{place}: skipped the record at offset {record.offset}: {reason}")
             else:
                 self._last = (head.last_offset, head.partition_leader_epoch, head.max_timestamp)
 
@@ -223,6 +225,6 @@ def _batches(file: BinaryIO) -> Iterator[tuple[int, batch.Header, bytes]]:
         try:
             batch.verify(data)
         except Rejected as refused:
-            raise _Damage(at, "the record batch is damaged") from refused
+            raise _Damage(at, "the record batch is corrupt") from refused
         yield at, head, data
         at += head.size

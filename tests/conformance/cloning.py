@@ -81,7 +81,7 @@ def without_a_leader(bench: Bench) -> str:
         common = ("--dir", cluster.path, "--output", "json")
         chosen = ("--from", source.bootstrap, "--topic", "t", "--last", "3", "--port", "0")
         output, errors = run("cluster", "up", *chosen, *common, code=1)
-        assert "Not copied: t-0: no broker of the source leads it now." in errors, errors
+        assert "Not copied: t-0: it has no leader at the source." in errors, errors
         assert logs(output) == [(1, 7, 10)], output
         source.start(0)
         output, _ = run("cluster", "pull", *common)

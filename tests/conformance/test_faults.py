@@ -240,10 +240,10 @@ def test_the_list_counts_a_fault_and_the_doctor_warns_of_it_while_it_can_fire(cl
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("fault --request Produce --delay 2", "--delay: '2' is no duration."),
-        ("fault --delay 1s --probability 150%", "The probability must be above 0, and at most 1, not 1.5."),
+        ("fault --request Produce --delay 2", "--delay: '2' is not a duration."),
+        ("fault --delay 1s --probability 150%", "The probability must be greater than 0 and at most 1, not 1.5."),
         ("fault --request Produce", "The fault has no effect."),
-        ("fault --clear --topic orders", "--topic describes a new fault, and does not go with --clear."),
+        ("fault --clear --topic orders", "--topic defines a new fault, and cannot be used with --clear."),
         ("fault --clear --id 999", "There is no fault 999."),
         ("requests --request Fetch --group billing", "Fetch requests have no group."),
     ],

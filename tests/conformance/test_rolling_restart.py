@@ -151,7 +151,7 @@ def test_no_node_is_restarted_while_another_one_is_stopped(cluster: Cluster) -> 
     cluster.stop(1)
     out, err, code = run(cluster, "rolling-restart")
     assert (out, code) == ("", 1)
-    assert err == f"Node 1 does not run: it is stopped.\nFirst: kcli cluster start 1 --dir {cluster.dir}\n"
+    assert err == f"Node 1 is not running: it is stopped.\nFirst: kcli cluster start 1 --dir {cluster.dir}\n"
 
 
 def test_a_partition_moves_the_leaders_to_the_larger_side(cluster: Cluster) -> None:

@@ -24,10 +24,10 @@ def test_a_host_name_that_leads_to_another_host_is_a_problem(hosts: Network) -> 
     hosts["h1"].sh(f"cp /etc/hosts /tmp/names; sed -i 's/.* h2$/{hosts['h3'].address} h2/' /etc/hosts")
     try:
         result = hosts.admin.run("kcli hosts check")
-        assert "\n    - the name h2 leads to h3\n" in result.stdout
+        assert "\n    - the name h2 resolves to h3\n" in result.stdout
         assert result.returncode == 1
         refused = hosts.admin.run("kcli hosts up --yes")
-        assert refused.stderr.startswith("h1: the name h2 leads to h3\nNothing has been changed.")
+        assert refused.stderr.startswith("h1: the name h2 resolves to h3\nNothing has been changed.")
     finally:
         hosts["h1"].sh("cp /tmp/names /etc/hosts")
 
@@ -99,5 +99,5 @@ def test_if_a_host_is_down_the_others_are_not_changed(hosts: Network) -> None:
     result = hosts.admin.run("kcli hosts up --yes")
     assert re.match(r"h3: .*(timed out|No route to host)", result.stderr)
     assert "Nothing has been changed. Correct " in result.stderr
-    assert hosts.admin.run("kcli hosts restart --rolling").stderr.endswith("while a host does not answer.\n")
+    assert hosts.admin.run("kcli hosts restart --rolling").stderr.endswith("while a host is unreachable.\n")
     assert re.search(r"^h1 +1\*? .* running ", hosts.admin.run("kcli hosts status").stdout, re.MULTILINE)

@@ -87,7 +87,7 @@ def test_only_one_node_can_be_stopped(cluster: Network) -> None:
         refused = admin.run("kcli hosts stop h1")
         assert (refused.returncode, states(admin)) == (1, {"h1": "running", "h2": "stopped", "h3": "running"})
         rolling = admin.run("kcli hosts restart --rolling")
-        assert rolling.stderr == "h2 does not run.\nFirst: kcli hosts start h2\n"
+        assert rolling.stderr == "h2 is not running.\nFirst: kcli hosts start h2\n"
     finally:
         assert admin.sh("kcli hosts start") == "h1  runs\nh2  runs\nh3  runs\n"
 
@@ -125,7 +125,7 @@ def test_files_and_folders_are_copied_to_all_hosts(cluster: Network) -> None:
     admin.sh("kcli hosts copy tree/a /opt/new/folder")
     assert cluster["h1"].sh("cat /opt/new/folder/a") == "one\n"
     refused = admin.run("kcli hosts copy --host h2 tree /etc/hosts")
-    assert (refused.stderr, refused.returncode) == ("h2: /etc/hosts is a file, not a folder.\n", 1)
+    assert (refused.stderr, refused.returncode) == ("h2: /etc/hosts is a file, not a directory.\n", 1)
 
 
 def test_logs_shows_the_log_of_a_node(cluster: Network) -> None:
@@ -175,7 +175,7 @@ def test_up_resumes_after_ctrl_c_at_any_step(tmp_path: Path) -> None:
         assert states(admin) == {"h1": "running"}
         h1.sh("/var/lib/kafka/kcli server-stop; rm -r /var/lib/kafka/data; mkdir /var/lib/kafka/data")
         refused = admin.run("kcli hosts up --yes")
-        assert "has been formatted, and is empty now: is its disk mounted?" in refused.stderr
+        assert "was formatted, but is now empty: is its disk mounted?" in refused.stderr
 
 
 def test_up_manages_an_imported_cluster_without_formatting(tmp_path: Path) -> None:
@@ -206,7 +206,7 @@ def test_up_adds_a_host_from_the_description_with_systemd(tmp_path: Path) -> Non
         admin.sh("kcli hosts init h1 > cluster.yaml; kcli hosts up --yes")
         admin.sh("echo '  h2: {id: 2, rack: b}' >> cluster.yaml")
         joined = admin.run("kcli hosts up --yes")
-        assert joined.stderr.startswith("h1 still runs with its old settings or program: without it there is no")
+        assert joined.stderr.startswith("h1 is still running with its old config or version: restarting it would lose")
         assert (states(admin), joined.returncode) == ({"h1": "running", "h2": "running"}, 1)
         assert admin.sh("kcli hosts restart --yes") == "h1  restarted\nh2  restarted\n"
         until(lambda: "Nothing to change." in admin.run("kcli hosts up").stdout, 60, "the nodes to be as described")

@@ -35,8 +35,8 @@ def test_a_lost_controller_is_replaced_by_a_new_host(tmp_path: Path) -> None:
         assert "single-2 cannot move: it has no leader to copy from." in drained.stderr
         refused = admin.run("kcli hosts remove h3 --yes")
         assert refused.stderr == (
-            "h3 does not answer, and no other host has all records of single-2.\n"
-            "Bring it back. If it is lost for good, give these records up: kcli hosts remove h3 --accept-data-loss\n"
+            "h3 is unreachable, and no other host has all records of single-2.\nBring it back or, if it is "
+            "permanently lost, accept the data loss: kcli hosts remove h3 --accept-data-loss\n"
         )
         assert "single-2 are lost: these" in admin.sh("kcli hosts remove h3 --accept-data-loss --yes")
 
@@ -68,7 +68,7 @@ def test_a_lost_controller_is_replaced_by_a_machine_with_its_name(tmp_path: Path
             admin.sh(f"kcli reassign set-rf --bootstrap-server {first} --topic orders 2 --execute --yes")
             admin.sh(f"kcli hosts drain {lost} --yes")
             refused = admin.run(f"kcli hosts remove {lost} --yes")
-            assert "for the first time all of them have to run" in refused.stderr
+            assert "all controllers must be running the first time" in refused.stderr
 
         assert "format /var/lib/kafka/data" in admin.sh("kcli hosts up --yes")
         assert states(admin) == dict.fromkeys(["h1", "h2", "h3"], "running")

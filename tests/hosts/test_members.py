@@ -52,7 +52,9 @@ def test_hosts_are_added_and_removed_without_losing_records(tmp_path: Path) -> N
         admin.sh("kcli hosts drain h3 --yes")
         lost = admin.run("kcli hosts remove h3 --yes")
         assert "h3 has left the cluster. If it comes back, see " in lost.stdout
-        assert "h1 still runs with its old settings or program" in lost.stderr, "with two controllers, both are needed"
+        assert "h1 is still running with its old config or version" in lost.stderr, (
+            "with two controllers, both are needed"
+        )
         assert voters(admin, "h4:9092") == {1, 4}
         admin.sh("kcli hosts restart --yes")
         assert "Nothing to change." in admin.sh("kcli hosts up")

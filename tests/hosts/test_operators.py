@@ -25,7 +25,7 @@ def test_only_one_operator_can_restart_the_cluster(cluster: Network) -> None:
     second = admin.popen("exec kcli hosts restart --rolling")
     results = [(*process.communicate(timeout=110), process.returncode) for process in (first, second)]
     assert any(code == 0 for _, _, code in results)
-    assert all(code == 0 or "Somebody else changes this cluster now: root@admin" in err for _, err, code in results)
+    assert all(code == 0 or "Someone else is changing this cluster: root@admin" in err for _, err, code in results)
     assert set(states(admin).values()) == {"running"}
 
 
@@ -33,16 +33,14 @@ def test_the_description_must_name_directories_with_data(cluster: Network) -> No
     admin = cluster.admin
     admin.sh("sed 's/h2: {id: 2,/h2: {id: 2, directories: [\\/disk2\\/kafka],/' cluster.yaml > moved.yaml")
     refused = admin.run("kcli hosts up --file moved.yaml --yes")
-    assert (
-        "h2: /var/lib/kafka/data holds 6 partitions of node 2, and the description does not name it" in refused.stderr
-    )
+    assert "h2: /var/lib/kafka/data holds 6 partitions of node 2, but is not in the inventory" in refused.stderr
     admin.sh("kcli hosts stop h2; kcli hosts run --host h2 'mkdir /disk2; mv /var/lib/kafka/data /disk2/kafka'")
     assert " format /" not in admin.sh("cp cluster.yaml first.yaml; mv moved.yaml cluster.yaml; kcli hosts up --yes")
     assert count(admin, "h1:9092", "kept") == RECORDS
 
     admin.sh("kcli hosts stop --yes")
     admin.sh("sed 's/^directory: [^ ]*/directory: \\/srv\\/kafka/' cluster.yaml > elsewhere.yaml")
-    assert "would lose them" in admin.run("kcli hosts up --file elsewhere.yaml --yes").stderr
+    assert "would lose that data" in admin.run("kcli hosts up --file elsewhere.yaml --yes").stderr
     cluster["h2"].sh("mv /disk2/kafka /var/lib/kafka/data")  # where the other tests expect it
     admin.sh("mv first.yaml cluster.yaml; kcli hosts up --yes")
 
@@ -93,7 +91,7 @@ def test_an_older_kcli_does_not_downgrade_the_hosts(cluster: Network) -> None:
     )
     admin.sh("PYTHONPATH=/newer kcli hosts upgrade --rolling --to 9.9.0 --finalize --yes")
     refused = admin.run("kcli hosts up --yes")
-    assert "h1 runs version 9.9.0, and would get " in refused.stderr
-    back = refused.stderr.split("on purpose: ")[1]
-    assert "cannot go back to an older version" in admin.run(f"{back.strip()} --yes").stderr
+    assert "h1 runs version 9.9.0, and would be downgraded to " in refused.stderr
+    back = refused.stderr.split("deliberately: ")[1]
+    assert "cannot be downgraded" in admin.run(f"{back.strip()} --yes").stderr
     assert set(states(admin).values()) == {"running"}

@@ -53,8 +53,9 @@ MODULES = {
     misleading={"list": LIST_NOTE},
 )
 def command() -> None:
-    """Run a local cluster; or query any cluster (cluster-id, list-endpoints, api-versions), and unregister its nodes.
+    """Run a local Kafka cluster, or query any cluster (cluster-id, list-endpoints, api-versions) and unregister its
+    nodes.
 
-    Only processes that kcli cluster has started are ever stopped. --dir names the folder of the cluster; several
-    clusters can run at the same time, each with its own folder and ports.
+    kcli cluster only stops processes that it started. Several clusters can run at the same time, each with its own
+    directory (--dir) and ports.
     """

@@ -20,13 +20,13 @@ REMOVE_EXAMPLES = "kcli reassign drain 3 --execute; kcli cluster remove 3"
 
 
 @click.command(cls=argparse4j.Tool, examples=ADD_EXAMPLES)
-@click.option("--count", type=options.INT, metavar="N", default=1, help="How many brokers to add. Default: 1.")
-@click.option("--rack", metavar="RACK", help="Their rack (broker.rack).")
+@click.option("--count", type=options.INT, metavar="N", default=1, help="Number of brokers to add. Default: 1.")
+@click.option("--rack", metavar="RACK", help="The rack of the new brokers (broker.rack).")
 @click.option(
     "--port",
     type=options.INT,
     metavar="P",
-    help="Port of the first. Default: the one after the last broker's, or any.",
+    help="Port of the first new broker. Default: the next port after the last broker's, or any free port.",
 )
 @dir_option
 @cluster_folder.config_option
@@ -35,9 +35,9 @@ REMOVE_EXAMPLES = "kcli reassign drain 3 --execute; kcli cluster remove 3"
 def add(
     count: int, rack: str | None, port: int | None, path: str | None, config: Sequence[str], dry_run: bool
 ) -> Report:
-    """Add brokers to a cluster, with the settings of the existing ones, and start them.
+    """Add brokers to the local cluster and start them, with the same configs as the existing ones.
 
-    They have no partitions at first; kcli reassign balance gives them some. If the cluster is down, they start with it.
+    New brokers have no partitions until you run kcli reassign balance. If the cluster is down, they start with it.
     """
     cluster = existing_cluster(path) if dry_run else cluster_to_change(path)
     settings = ({} if rack is None else {"broker.rack": rack}) | node_settings.parse_config(config)
@@ -63,14 +63,18 @@ def add(
 
 @click.command(cls=argparse4j.Tool, examples=REMOVE_EXAMPLES)
 @cluster_folder.nodes_argument
-@click.option("--force", is_flag=True, help="Also brokers that hold replicas, even the last ones of a partition.")
+@click.option(
+    "--force",
+    is_flag=True,
+    help="Remove brokers even if they hold replicas, including the last replica of a partition.",
+)
 @options.dry_run
 @dir_option
 @options.output
 def remove(nodes: Sequence[int], force: bool, dry_run: bool, path: str | None) -> Report:
-    """Stop brokers that hold no replicas, unregister them, and delete their files.
+    """Decommission empty brokers: stop them, unregister them, and delete their files.
 
-    To move the replicas away first: kcli reassign drain. The ids of removed brokers are not used again.
+    First reassign their replicas with kcli reassign drain. The ids of removed brokers are not reused.
     """
     cluster = existing_cluster(path) if dry_run else cluster_to_change(path)
     with cluster.locked():

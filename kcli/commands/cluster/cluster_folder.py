@@ -24,12 +24,12 @@ controllers_option = click.option(
     "--controllers",
     type=options.INT,
     metavar="N",
-    help="How many nodes that are only controllers. Default: none, the first three brokers are controllers, too.",
+    help="Number of dedicated controllers. Default: none; the first three brokers are also controllers.",
 )
 api_versions_option = click.option(
     "--api-versions",
     metavar="RELEASE",
-    help="Offer clients only the API versions of this release of Apache Kafka, such as 2.8.",
+    help="Offer clients only the API versions of this Apache Kafka release, such as 2.8.",
 )
 timeout_option = click.option(
     "--timeout",
@@ -47,7 +47,7 @@ def dir_option(function: Function) -> Function:
         "--dir",
         "path",
         metavar="DIR",
-        help=f"The cluster's folder. Default: ${DIR_VARIABLE}, or $XDG_STATE_HOME/kcli-kafka/clusters/default.",
+        help=f"The cluster's directory. Default: ${DIR_VARIABLE}, or $XDG_STATE_HOME/kcli-kafka/clusters/default.",
     )(function)
 
 
@@ -58,7 +58,7 @@ def config_option(function: Function) -> Function:
         metavar="NAME=VALUE",
         multiple=True,
         callback=lambda _context, _option, pairs: server_files.without_units_in_pairs(pairs),
-        help="A setting of nodes; repeatable.",
+        help="A broker config; repeatable.",
     )
     return option(function)
 
@@ -90,7 +90,7 @@ def _local_names(ctx: click.Context, incomplete: str, list_names: completed_name
 def cluster_at(path: str | None) -> LocalCluster:
     """The cluster of --dir; it need not exist yet. Raises Failure: the folder cannot be used."""
     if path == "":  # from a variable that is not set: it must not mean the default cluster
-        raise Failure("--dir names no folder.", "Is it a variable that is not set?")
+        raise Failure("--dir is empty.", "Is a shell variable unset?")
     return LocalCluster(default_path() if path is None else path)
 
 

@@ -38,37 +38,42 @@ def check_options(given: Given) -> None:
     for action in ("list", "release", "clear"):
         for name in RULE_OPTIONS:
             if given.has(action) and given.has(name):
-                raise Usage(f"--{name} describes a new fault, and does not go with --{action}.")
+                raise Usage(f"--{name} defines a new fault, and cannot be used with --{action}.")
     if given.has("id") and not (given.has("clear") or given.has("release")):
-        raise Usage("--id goes with --clear or --release")
+        raise Usage("--id requires --clear or --release")
 
 
 @click.command(
     cls=argparse4j.Tool, check=check_options, exclusive=[("--list", "--release", "--clear")], examples=EXAMPLES
 )
 @selection_options
-@click.option("--error", metavar="NAME", help="Answer with this error, such as NOT_ENOUGH_REPLICAS, and do nothing.")
-@click.option("--after-work", is_flag=True, help="With --error: carry out the request all the same.")
+@click.option(
+    "--error", metavar="NAME", help="Return this error, such as NOT_ENOUGH_REPLICAS, instead of processing the request."
+)
+@click.option("--after-work", is_flag=True, help="With --error: process the request before returning the error.")
 @click.option(
     "--for-real",
     is_flag=True,
-    help="With --error: cause its state, too. Remove the member, fence the producer, move the leader or coordinator.",
+    help="With --error: also cause its condition, by removing the member, fencing the producer, or moving the leader "
+    "or coordinator.",
 )
-@click.option("--hold", is_flag=True, help="Do nothing with the request until --release, and then carry it out.")
-@click.option("--delay", metavar="DURATION", help="Hold back the response for this long, such as 2s.")
-@click.option("--close-connection", is_flag=True, help="Close the connection, and do nothing.")
-@click.option("--lose-response", is_flag=True, help="Carry out the request, then close the connection.")
-@click.option("--throttle", metavar="DURATION", help="Answer with this throttle time, as an exceeded quota does.")
+@click.option("--hold", is_flag=True, help="Suspend the request until --release, then process it.")
+@click.option("--delay", metavar="DURATION", help="Delay the response by this long, such as 2s.")
+@click.option("--close-connection", is_flag=True, help="Close the connection without processing the request.")
+@click.option(
+    "--lose-response", is_flag=True, help="Process the request, then close the connection without a response."
+)
+@click.option("--throttle", metavar="DURATION", help="Return this throttle time, as for an exceeded quota.")
 @click.option("--corrupt", is_flag=True, help="Flip a bit in the first batch of a Fetch response.")
-@click.option("--truncate", is_flag=True, help="Cut off the last batch of a Fetch response.")
-@click.option("--stale", is_flag=True, help="Let Metadata responses keep the leaders and epochs that they have now.")
-@click.option("--random", is_flag=True, help="A mix of faults that a correct application survives.")
-@click.option("--times", type=options.INT, metavar="N", help="Fire N times in the whole cluster. Default: always.")
-@click.option("--skip", type=options.INT, metavar="N", help="Let the first N selected requests pass.")
-@click.option("--probability", metavar="P", help="Fire for this share of requests, such as 0.1 or 10%.")
-@click.option("--seed", type=options.LONG, metavar="N", help="Repeat the choices of --probability or --random.")
-@click.option("--list", "listing", is_flag=True, help="List the faults, with how often each has fired.")
-@click.option("--release", is_flag=True, help="Carry out the requests that faults are holding, and hold no more.")
+@click.option("--truncate", is_flag=True, help="Truncate the last batch of a Fetch response.")
+@click.option("--stale", is_flag=True, help="Freeze the leaders and epochs in Metadata responses.")
+@click.option("--random", is_flag=True, help="Inject a mix of faults that a correct application survives.")
+@click.option("--times", type=options.INT, metavar="N", help="Fire N times across the cluster. Default: no limit.")
+@click.option("--skip", type=options.INT, metavar="N", help="Skip the first N matching requests.")
+@click.option("--probability", metavar="P", help="Fire for this fraction of requests, such as 0.1 or 10%.")
+@click.option("--seed", type=options.LONG, metavar="N", help="Make --probability or --random repeatable.")
+@click.option("--list", "listing", is_flag=True, help="List the faults and how often each has fired.")
+@click.option("--release", is_flag=True, help="Process the held requests, and stop holding new ones.")
 @click.option("--clear", is_flag=True, help="Remove all faults.")
 @click.option(
     "--id", "ids", type=options.INT, metavar="ID", multiple=True, help="With --clear or --release: only this fault."
@@ -76,13 +81,13 @@ def check_options(given: Given) -> None:
 @dir_option
 @options.output
 def fault(path: str | None, listing: bool, release: bool, clear: bool, ids: Sequence[int], **rule: Any) -> Report:
-    """Let chosen requests of clients fail, to see how an application copes. Without options, list the faults.
+    """Inject faults into client requests to test how an application handles them. Without options, list the faults.
 
-    A fault is in force on all nodes when this returns, and stays so through restarts, until --clear. In a request for
-    several partitions or groups, only the selected ones get the error. Requests between nodes are left alone.
+    A fault is active on all nodes when the command returns, and persists across restarts until --clear. In a request
+    for several partitions or groups, only the selected ones get the error. Inter-broker requests are never affected.
 
-    --random mixes retriable errors, delays and lost responses, for a tenth of the requests of producers and consumers,
-    and changes leaders and coordinators every few seconds. The nodes log what they did.
+    --random gives 10% of producer and consumer requests a retriable error, a delay or a lost response, and moves
+    leaders and coordinators every few seconds. The nodes log each injected fault.
     """
     cluster = cluster_under_test(path)
     if release:
@@ -123,7 +128,7 @@ def _probability(text: str | None) -> float | None:
     try:
         return float(text.removesuffix("%")) / 100 if text.endswith("%") else float(text)
     except ValueError:
-        raise Usage(f"--probability: '{text}' is no number.", "Write it like 0.1 or 10%.") from None
+        raise Usage(f"--probability: '{text}' is not a number.", "For example: 0.1 or 10%.") from None
 
 
 def _release(cluster: LocalCluster, ids: Sequence[int]) -> Report:

@@ -42,7 +42,7 @@ WAIT_EXAMPLES = """
     kcli cluster wait --group billing --consumed --topic orders --timeout 2m
     kcli cluster wait --fault 1
 """
-RESET_LOSSES = "all topics, groups, schemas, ACLs, quotas and dynamic settings"
+RESET_LOSSES = "all topics, groups, schemas, ACLs, quotas and dynamic configs"
 
 
 @click.command(cls=argparse4j.Tool, examples=COMPACT_EXAMPLES)
@@ -66,10 +66,10 @@ RESET_LOSSES = "all topics, groups, schemas, ACLs, quotas and dynamic settings"
 def compact(
     topics: Sequence[str], retention: bool, timeout_s: float, dry_run: bool, yes: bool, path: str | None
 ) -> Report:
-    """Compact topics of the local cluster now, and return when all running replicas have done that.
+    """Run log compaction on topics of the local cluster now, and wait until all running replicas have finished.
 
-    It covers all records that were written, also those in the active segment and those that are younger than
-    min.compaction.lag.ms. A tombstone stays until a compaction after its delete.retention.ms.
+    All records are compacted, including those in the active segment and those newer than min.compaction.lag.ms. A
+    tombstone is removed by the first compaction after its delete.retention.ms.
     """
     from kcli.cluster import log_cleanup
 
@@ -97,11 +97,11 @@ def compact(
 def reset(
     initial_manifest: "InitialManifest | None", timeout_s: float, dry_run: bool, yes: bool, path: str | None
 ) -> Report:
-    """Make the local cluster as empty as a new one, at the same addresses, without a restart.
+    """Delete all data in the local cluster without restarting it or changing its addresses.
 
-    It deletes all topics, groups, transactions, schemas, ACLs, quotas, dynamic settings and rules for faults. It ends
-    a network partition, and starts or resumes nodes that do not run. The users that have a client.properties in the
-    cluster's folder stay. It asks at a terminal; there is no undo.
+    This deletes all topics, groups, transactions, schemas, ACLs, quotas, dynamic configs and faults. It also heals a
+    network partition, and starts or resumes nodes that are not running. Users with a properties file in the cluster's
+    directory are kept. On a terminal, it asks for confirmation; it cannot be undone.
     """
     from kcli.cluster.resetting import reset_cluster
 
@@ -133,9 +133,9 @@ def _planned_reset(cluster: LocalCluster, *, has_manifest: bool) -> Iterator[str
 def check_wait_options(given: options.Given) -> None:
     for name in ("group", "members", "consumed", "topic"):
         if given.has("fault") and given.has(name):
-            raise Usage(f"--{name} is about a group, and does not go with --fault.")
+            raise Usage(f"--{name} applies to a group, and cannot be used with --fault.")
     if given.has("times") and not given.has("fault"):
-        raise Usage("--times goes with --fault")
+        raise Usage("--times requires --fault")
 
 
 @click.command(cls=argparse4j.Tool, check=check_wait_options, examples=WAIT_EXAMPLES)
@@ -144,16 +144,19 @@ def check_wait_options(given: options.Given) -> None:
     "--members",
     type=options.INT,
     metavar="N",
-    help="Wait until it is stable with exactly N members; 0: until it is empty. Default: at least one.",
+    help="Wait until the group is stable with exactly N members; 0: until it is empty. Default: at least one.",
 )
-@click.option("--consumed", is_flag=True, help="Wait until it has committed all records that its topics have now.")
+@click.option(
+    "--consumed", is_flag=True, help="Wait until the group has committed all records that its topics have now."
+)
 @click.option(
     "--topic",
     "topics",
     multiple=True,
     metavar="TOPIC",
     shell_complete=local_topics,
-    help="With --consumed: a topic that it has to read; repeatable. Default: those of its offsets and its members.",
+    help="With --consumed: a topic to wait for; repeatable. Default: the topics of the group's offsets and "
+    "assignments.",
 )
 @click.option("--fault", "fault_id", type=options.INT, metavar="ID", help="Wait until this fault has fired.")
 @click.option("--times", type=options.INT, default=1, metavar="N", help="With --fault: at least N times. Default: 1.")
@@ -172,8 +175,8 @@ def wait(
 ) -> Report:
     """Wait until a group of the local cluster is stable or has consumed all records, or until a fault has fired.
 
-    A group is stable when each partition of its topics has an owner. With both --members and --consumed it waits for
-    the members first. After the timeout it says what the state was, and exits with 1.
+    A group is stable when all partitions of its topics are assigned. With both --members and --consumed, the command
+    waits for the members first. On timeout, it prints the last state and exits with 1.
     """
     if fault_id is not None:
         return _wait_for_fault(cluster_under_test(path), fault_id, times, timeout_s)
@@ -182,9 +185,9 @@ def wait(
     if group is None:
         raise Usage("argument --group is required", "To wait for a fault instead: --fault ID")
     if not group:
-        raise Usage("--group names no group.", "Is it a variable that is not set?")
+        raise Usage("--group is empty.", "Is a shell variable unset?")
     if topics and not consumed:
-        raise Usage("--topic goes with --consumed")
+        raise Usage("--topic requires --consumed")
     cluster, text, member_count, rows = cluster_under_test(path), "", None, None
     if members is not None or not consumed:
         state = waiting.wait_for_group(cluster, group, members, timeout_s)

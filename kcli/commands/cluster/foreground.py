@@ -35,7 +35,7 @@ def foreground_option(start: Callable[..., int]) -> Callable[..., int]:
             local.stop_nodes([folder for folder in cluster.folders() if folder.is_alive])
         return SUCCESS
 
-    text = "Wait for Ctrl-C or SIGTERM, then stop the nodes; end when none runs any more."
+    text = "Run until Ctrl-C or SIGTERM, then stop the nodes. Also exits when no node is running."
     return click.option("--foreground", is_flag=True, help=text)(run)
 
 

@@ -30,11 +30,11 @@ def cluster_id(admin: admin_client.Admin, controllers: bool) -> Report:
 
 
 @click.command("list-endpoints", cls=_Tool, examples="kcli cluster list-endpoints --include-fenced-brokers")
-@click.option("--include-fenced-brokers", is_flag=True, help="And the brokers that are not alive.")
+@click.option("--include-fenced-brokers", is_flag=True, help="Also list fenced brokers.")
 @argparse4j.connection(old_config="config")
 @options.output
 def list_endpoints(admin: admin_client.Admin, controllers: bool, include_fenced_brokers: bool) -> Report:
-    """List where the brokers of a cluster listen, or its controllers."""
+    """List the endpoints of a cluster's brokers or controllers."""
     if controllers and include_fenced_brokers:
         raise Failure("The option --include-fenced-brokers is only supported with --bootstrap-server option")
     endpoints = admin.describe_cluster(controllers=controllers, fenced=include_fenced_brokers).brokers
@@ -52,7 +52,7 @@ def list_endpoints(admin: admin_client.Admin, controllers: bool, include_fenced_
 @argparse4j.connection(old_config="config")
 @options.output
 def api_versions(admin: admin_client.Admin, controllers: bool) -> Report:
-    """Show which requests each broker supports, or each controller."""
+    """Show the API versions that each broker or controller supports."""
     nodes = admin.describe_cluster(controllers=controllers).brokers
     return report_api_versions(admin, sorted(nodes, key=lambda node: node.id))
 
@@ -63,7 +63,7 @@ def api_versions(admin: admin_client.Admin, controllers: bool) -> Report:
 @argparse4j.connection(old_config="config")
 @options.output
 def unregister(admin: admin_client.Admin, controllers: bool, broker: int, dry_run: bool) -> Report:
-    """Unregister a broker that will not come back."""
+    """Unregister a permanently removed broker."""
     if dry_run:
         return dry_runs.report([f"unregister broker {broker}"])
     admin.unregister_broker(broker)
@@ -76,9 +76,9 @@ def unregister(admin: admin_client.Admin, controllers: bool, broker: int, dry_ru
 @argparse4j.connection(old_config="config")
 @options.output
 def unregister_controller(admin: admin_client.Admin, controllers: bool, node: int, dry_run: bool) -> Report:
-    """Unregister a controller that will not come back, so that it no longer holds back upgrades of features.
+    """Unregister a permanently removed controller, so that it no longer blocks feature upgrades.
 
-    A controller that is still running registers again. To remove a voter: kcli metadata-quorum remove-controller.
+    A controller that is still running registers again. To remove a voter, use kcli metadata-quorum remove-controller.
     """
     if dry_run:
         return dry_runs.report([f"unregister controller {node}"])

@@ -39,13 +39,13 @@ to_option = click.option("--to", type=options.INT, metavar="NODE", help="Move it
 @dir_option
 @options.output
 def leader(name: str, to: int | None, timeout_s: float, path: str | None) -> Report:
-    """Show which broker leads a partition of the local cluster, or make another of its replicas the leader.
+    """Show the leader of a partition in the local cluster, or move leadership to another replica.
 
-    A move returns when all nodes know the new leader. That broker becomes the preferred leader, so it stays.
+    With --to, the command returns when all nodes know the new leader, which also becomes the preferred leader.
     """
     topic, _, number = name.rpartition("-")
     if not (topic and number.isascii() and number.isdigit() and len(number) <= MAX_DIGITS):
-        raise Usage(f"'{name}' is not a partition.", "Write the topic and the number, like orders-0.")
+        raise Usage(f"'{name}' is not a partition.", "Use the format TOPIC-PARTITION, such as orders-0.")
     cluster, partition = cluster_under_test(path), int(number)
     if to is not None:
         approve_change(cluster)
@@ -67,7 +67,7 @@ def coordinator(
 ) -> Report:
     """Show the coordinator of a group or a transactional id in the local cluster, or move it to another broker.
 
-    The group or id need not exist yet. All others in the same partition of the internal topic move with it.
+    The group or id does not have to exist yet. All others in the same partition of the internal topic move with it.
     """
     if group is None and transactional_id is None:
         raise Usage("one of the arguments --group --transactional-id is required")

@@ -20,11 +20,11 @@ from kcli.report import Report
 @dir_option
 @options.output
 def partition(sides: Sequence[str], path: str | None) -> Report:
-    """Cut the nodes of each side off from those of the others, until kcli cluster heal.
+    """Simulate a network partition between sets of nodes, until kcli cluster heal.
 
-    Connections between them are not refused, but get no answer. Clients reach every node; a node that is on no side
-    reaches all others. The nodes simulate this themselves, so it needs no privileges. It stays in force when nodes are
-    restarted, until the next partition or heal.
+    Connections across the partition hang instead of being refused. Clients still reach every node, and a node that is
+    in no set reaches all others. The nodes simulate this themselves, so it needs no privileges. It persists across
+    restarts, until the next partition or heal.
     """
     cluster = cluster_folder.cluster_to_change(path)
     with cluster.locked():
@@ -38,7 +38,7 @@ def partition(sides: Sequence[str], path: str | None) -> Report:
 @dir_option
 @options.output
 def heal(path: str | None) -> Report:
-    """Let all nodes reach one another again."""
+    """End the network partition."""
     cluster = existing_cluster(path)
     with cluster.locked():
         had_partition = cluster.partition_text()

@@ -27,7 +27,7 @@ def selection_options(function: Function) -> Function:
         click.option("--partition", type=options.INT, metavar="N", help="Only requests for this partition."),
         click.option("--group", metavar="GROUP", shell_complete=local_groups, help="Only requests for this group."),
         click.option("--transactional-id", metavar="ID", help="Only requests for this transactional id."),
-        click.option("--client-id", metavar="ID", help="Only requests of clients with this client.id."),
+        click.option("--client-id", metavar="ID", help="Only requests from clients with this client.id."),
         click.option("--node", type=options.INT, metavar="N", help="Only requests that this broker receives."),
     )
     for decorator in reversed(decorators):
@@ -45,7 +45,7 @@ def seconds_of(option: str, text: str | None) -> float | None:
     try:
         return None if text is None else parse_duration_ms(text) / 1000
     except ValueError:
-        raise Usage(f"{option}: '{text}' is no duration.", "Write it with a unit, like 500ms, 2s or 1m.") from None
+        raise Usage(f"{option}: '{text}' is not a duration.", "Include a unit, such as 500ms, 2s or 1m.") from None
 
 
 def _complete_request(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:

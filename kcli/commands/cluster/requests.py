@@ -32,13 +32,13 @@ POLL_S = 0.05
 
 @click.command(cls=argparse4j.Tool, exclusive=[("--follow", "--duration")], examples=EXAMPLES)
 @selection_options
-@click.option("--errors-only", is_flag=True, help="Only requests that get an error, or for which a fault fires.")
+@click.option("--errors-only", is_flag=True, help="Only requests that fail or trigger a fault.")
 @click.option("--follow", "-f", is_flag=True, help="Watch until Ctrl-C.")
 @click.option("--duration", metavar="DURATION", help=f"Watch for this long. Default: {DEFAULT_DURATION_S}s.")
 @click.option("--max-requests", type=options.INT, metavar="N", help="Watch until N requests have been shown.")
 @dir_option
 @click.option(
-    "--output", type=click.Choice(["text", "json"]), default="text", help="json: an object in each line. Default: text."
+    "--output", type=click.Choice(["text", "json"]), default="text", help="json: one object per line. Default: text."
 )
 def requests(
     path: str | None,
@@ -49,13 +49,13 @@ def requests(
     output: str,
     **selection: Any,
 ) -> int:
-    """Show the requests that clients send from now on, each when it has been answered.
+    """Trace the requests that clients send to the local cluster.
 
-    A line has the time, the node, the client id, the principal, the API and its version, the time taken, the errors of
-    the response, and the fields of the request. The contents of records, passwords and tokens are never shown.
+    Each request is printed when its response is sent, with the time, node, client id, principal, API and version,
+    latency, errors and request fields. Record contents, passwords and tokens are never shown.
 
-    Nodes record only while somebody watches, so earlier requests cannot be shown. Those between nodes are left out.
-    After Ctrl-C or SIGTERM, it prints all requests that have been answered until then, and ends.
+    Nodes record requests only while this command runs, and skip inter-broker requests. After Ctrl-C or SIGTERM, it
+    prints the remaining requests and exits.
     """
     if max_requests is not None and max_requests < 1:
         raise Usage("--max-requests must be at least 1.")
@@ -64,7 +64,7 @@ def requests(
         duration_s = math.inf if follow or max_requests else DEFAULT_DURATION_S
     cluster = cluster_under_test(path)
     if not any(folder.is_alive for folder in cluster.folders()):
-        raise Failure("No node runs.", f"Start them with: kcli cluster up{local.dir_option(cluster)}")
+        raise Failure("No node is running.", f"Start them with: kcli cluster up{local.dir_option(cluster)}")
     until = "until Ctrl-C" if duration_s == math.inf else f"for {duration_s:g} s (--follow: until Ctrl-C)"
     count, signals = 0, list[int]()
     try:
@@ -80,7 +80,7 @@ def requests(
     except Stopped as stop:
         return stop.exit_code
     if not count:
-        print_message("No request was selected in that time.")
+        print_message("No matching request was received.")
     return FAILED if recording.has_gaps else SUCCESS
 
 
@@ -94,7 +94,10 @@ def _watch(recording: Recording, duration_s: float, signals: Sequence[int]) -> I
         is_over, had_gaps = bool(signals) or time.monotonic() >= deadline, recording.has_gaps
         recorded = recording.take()
         if recording.has_gaps and not had_gaps:
-            print_message("Some requests are missing: they came faster than they were shown. Select fewer.")
+            print_message(
+                "Some requests are missing because they arrived faster than they could be printed. Select fewer "
+                "requests."
+            )
         yield from recorded
         if is_over:
             return

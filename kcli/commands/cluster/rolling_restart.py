@@ -25,11 +25,11 @@ STATUS_COMMAND = "kcli cluster status"
 @dir_option
 @options.output
 def rolling_restart(timeout_s: int, path: str | None) -> Report:
-    """Restart one node after the other, the active controller last.
+    """Restart the nodes one at a time, the active controller last.
 
-    At the start and after each restart, it waits until every broker is alive, no partition is under-replicated, and
-    every node has the committed metadata. Before each stop it waits like 'kcli brokers can-stop --wait'. Ctrl-C starts
-    a stopped node again, and reports what has been restarted.
+    Before the first restart and after each one, the command waits until all brokers are alive, no partition is
+    under-replicated, and all nodes have the committed metadata. Before each stop, it waits like 'kcli brokers can-stop
+    --wait'. After Ctrl-C, it starts the stopped node and reports which nodes were restarted.
     """
     cluster = existing_cluster(path)
     with cluster.locked():
@@ -56,7 +56,7 @@ def _in_restart_order(cluster: LocalCluster) -> list[NodeFolder]:
     for folder in folders:
         if not folder.is_alive:
             raise Failure(
-                f"Node {folder.node} does not run: it is {folder.state().status}.",
+                f"Node {folder.node} is not running: it is {folder.state().status}.",
                 f"First: kcli cluster start {folder.node}{local.dir_option(cluster)}",
             )
     quorum = cluster_health.describe_quorum(local.responding_nodes(folders))
@@ -71,17 +71,17 @@ def _restart(nodes: Sequence[LocalNode], folder: NodeFolder, progress_text: str,
     wait_for_restart(cluster_health.connection_to(nodes), {folder.node}, {node.id for node in nodes}, timeout_s)
     progress = ProgressLine()
     try:
-        progress.describe(f"{progress_text}node {folder.node} stops ")
+        progress.describe(f"{progress_text}stopping node {folder.node} ")
         try:
             local.stop_nodes([folder])
-            progress.describe(f"{progress_text}node {folder.node} starts ")
+            progress.describe(f"{progress_text}starting node {folder.node} ")
             starting = folder.start()
         except KeyboardInterrupt:
             local.stop_nodes([folder])  # it cannot start again before it has stopped
             folder.start()
             raise
         folder.wait_ready(starting, progress.tick)
-        progress.describe(f"{progress_text}node {folder.node} catches up ")
+        progress.describe(f"{progress_text}waiting for node {folder.node} to catch up ")
         cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
     finally:
         progress.clear()

@@ -50,7 +50,7 @@ class ClusterOptions(NamedTuple):
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.argument("command", metavar="-- COMMAND...", nargs=-1)
 @click.option(
-    "--brokers", type=options.INT, metavar="N", help="How many brokers. Default: 1, or as many as --manifest needs."
+    "--brokers", type=options.INT, metavar="N", help="Number of brokers. Default: 1, or as many as --manifest needs."
 )
 @cluster_folder.controllers_option
 @click.option("--manifest", metavar="FILE", multiple=True, help="Apply this manifest first; repeatable.")
@@ -58,7 +58,7 @@ class ClusterOptions(NamedTuple):
 @click.option(
     "--secure",
     is_flag=True,
-    help=f"With TLS, authentication and an authorizer. Clients use ${DIR_VARIABLE}/admin.properties.",
+    help=f"Enable TLS, SASL and ACLs. Clients use ${DIR_VARIABLE}/admin.properties.",
 )
 @click.option("--schema-registry", is_flag=True, help=f"Serve a schema registry, at ${REGISTRY_VARIABLE}.")
 @cluster_folder.api_versions_option
@@ -67,18 +67,18 @@ class ClusterOptions(NamedTuple):
 )
 @options.gathered(cluster_options=ClusterOptions)
 def run(command: Sequence[str], path: str | None, cluster_options: ClusterOptions) -> int:
-    """Start a new cluster on free ports, run a command such as your tests, and remove the cluster.
+    """Start a temporary cluster on free ports, run a command such as your tests, and remove the cluster.
 
-    The command finds the address in $KAFKA_BOOTSTRAP_SERVERS and $KCLI_BOOTSTRAP_SERVER. Inside it, kcli cluster acts
-    on this cluster without --dir. Signals are passed on, and the exit code is the command's. If it fails, the last
-    requests with errors and the warnings of the nodes are printed. A fault that has never fired causes a warning.
+    The command gets the broker addresses in $KAFKA_BOOTSTRAP_SERVERS and $KCLI_BOOTSTRAP_SERVER, and can call kcli
+    cluster without --dir. kcli forwards signals and exits with the command's exit code. If the command fails, kcli
+    prints the latest failed requests and the nodes' warnings. It also warns about faults that never fired.
 
-    The nodes, the command and the processes that it has started end with kcli, even if that is killed.
+    The nodes, the command and its child processes end with kcli, even if kcli is killed.
     """
     if not command:
-        raise Usage("There is no command to run.", "Write it after two dashes: kcli cluster run -- go test ./...")
+        raise Usage("No command was specified.", "Put it after two dashes: kcli cluster run -- go test ./...")
     if path is not None and cluster_folder.cluster_at(path).folders():
-        raise Failure(f"There is a cluster in {path} already.", "Choose a new directory, or leave --dir out.")
+        raise Failure(f"{path} already contains a cluster.", "Choose a new directory, or omit --dir.")
     if shutil.which(command[0]) is None:
         return _cannot_run(command[0], "it is not executable" if os.path.exists(command[0]) else None)
     try:

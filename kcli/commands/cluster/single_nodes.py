@@ -23,7 +23,7 @@ READ_BYTES = 1 << 16
 @dir_option
 @options.output
 def start(nodes: Sequence[int], path: str | None) -> Report:
-    """Start nodes, and return when they serve clients."""
+    """Start nodes, and wait until they serve clients."""
     cluster = existing_cluster(path)
     with cluster.locked():
         folders = chosen_nodes(cluster, nodes)
@@ -37,7 +37,7 @@ def start(nodes: Sequence[int], path: str | None) -> Report:
 @dir_option
 @options.output
 def stop(nodes: Sequence[int], path: str | None) -> Report:
-    """Stop nodes cleanly (SIGTERM), one after the other."""
+    """Stop nodes one at a time, with a controlled shutdown (SIGTERM)."""
     cluster, text = existing_cluster(path), ""
     with cluster.locked():
         for folder in chosen_nodes(cluster, nodes):
@@ -61,7 +61,7 @@ def kill(nodes: Sequence[int], path: str | None) -> Report:
 @dir_option
 @options.output
 def pause(nodes: Sequence[int], path: str | None) -> Report:
-    """Freeze nodes (SIGSTOP): they keep their connections, and do not answer."""
+    """Freeze nodes (SIGSTOP): they keep their connections, but do not respond."""
     return _signal_nodes(path, nodes, NodeFolder.pause, "paused")
 
 
@@ -70,7 +70,7 @@ def pause(nodes: Sequence[int], path: str | None) -> Report:
 @dir_option
 @options.output
 def resume(nodes: Sequence[int], path: str | None) -> Report:
-    """Let paused nodes continue (SIGCONT)."""
+    """Resume paused nodes (SIGCONT)."""
     return _signal_nodes(path, nodes, NodeFolder.resume, "resumed")
 
 
@@ -79,10 +79,10 @@ def resume(nodes: Sequence[int], path: str | None) -> Report:
 @click.option("--follow", "-f", is_flag=True, help="Keep printing new lines, until Ctrl-C.")
 @dir_option
 def logs(node: int, follow: bool, path: str | None) -> None:
-    """Print the log of a node, with all its runs."""
+    """Print the log of a node, including earlier runs."""
     (folder,) = chosen_nodes(existing_cluster(path), [node])
     if not os.path.exists(folder.log):
-        raise Failure(f"Node {node} has no log yet.", f"It would be {folder.log}.")
+        raise Failure(f"Node {node} has no log yet.", f"Expected it at {folder.log}.")
     with open(folder.log, "rb") as file:
         while True:
             while data := file.read(READ_BYTES):
@@ -99,6 +99,6 @@ def _signal_nodes(
     with cluster.locked():
         for folder in chosen_nodes(cluster, nodes):
             if not send_signal(folder):
-                raise Failure(f"Node {folder.node} does not run: it is {folder.state().status}.")
+                raise Failure(f"Node {folder.node} is not running: it is {folder.state().status}.")
             text += f"Node {folder.node} {result}.\n"
     return cluster_folder.report(cluster, text)

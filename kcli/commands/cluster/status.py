@@ -27,17 +27,17 @@ ONE_CLUSTER_OPTIONS = ("--dir", "--bootstrap-server", "--bootstrap-controller", 
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES, exclusive=[("--all", option) for option in ONE_CLUSTER_OPTIONS])
 @dir_option
-@click.option("--all", "all_clusters", is_flag=True, help="List the local clusters of this machine instead.")
+@click.option("--all", "all_clusters", is_flag=True, help="List all local clusters on this machine instead.")
 @argparse4j.connection(optional=True)
 @options.output
 def status(admin: admin_client.Admin | None, controllers: bool, path: str | None, all_clusters: bool) -> Report:
     """Show the state of the nodes, the active controller (*), and how many partitions each node leads.
 
-    This is about the local cluster in --dir. With --bootstrap-server it lists the brokers there, as kcli brokers does.
+    This shows the local cluster in --dir. With --bootstrap-server, it lists that cluster's brokers, like kcli brokers.
 
-    States: running, starting (it does not answer yet), paused, stopping, stopped, crashed (ended by itself, or killed).
-    PORT is the broker's, CONTROLLER the controller's. UNDER-REPL counts the partitions that the node leads and whose
-    ISR lacks replicas. A dash: there is no such value, or no broker can report it.
+    States: running, starting (not responding yet), paused, stopping, stopped, crashed (failed or killed). PORT is the
+    broker port, and CONTROLLER the controller port. UNDER-REPL counts the under-replicated partitions that the node
+    leads. A dash means that the value does not apply or is unknown.
     """
     if all_clusters:
         return _list_clusters()

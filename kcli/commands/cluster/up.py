@@ -46,38 +46,39 @@ USUAL_PORT = -1  # --schema-registry without a value
     "--brokers",
     type=options.INT,
     metavar="N",
-    help="How many brokers. Default: 1, or as many as --manifest needs. A cluster that has fewer gets more.",
+    help="Number of brokers. Default: 1, or as many as --manifest needs. Brokers are added to an existing cluster "
+    "that has fewer.",
 )
 @cluster_folder.controllers_option
 @click.option(
     "--port",
     type=options.INT,
     metavar="P",
-    help=f"Port of the first broker, P+1 of the second ... Default: {node_settings.DEFAULT_PORT}; 0: any free ports. "
-    "For an existing cluster that is down, the ports change.",
+    help=f"Port of the first broker; the others use P+1, P+2 and so on. Default: {node_settings.DEFAULT_PORT}; 0: any "
+    "free ports. Changes the ports of an existing, stopped cluster.",
 )
 @click.option(
     "--controller-port",
     type=options.INT,
     metavar="P",
-    help=f"Port of the first controller, P+1 of the second ... Default: the broker's plus {CONTROLLER_OFFSET}, "
-    "or any free port.",
+    help="Port of the first controller; the others use P+1, P+2 and so on. Default: the broker's port plus "
+    f"{CONTROLLER_OFFSET}, or any free port.",
 )
 @click.option(
     "--host",
     metavar="HOST",
-    help=f"The address to listen at; 0.0.0.0: all of this machine. Default: {HOST}.",
+    help=f"The address to listen on; 0.0.0.0: all interfaces. Default: {HOST}.",
 )
 @click.option(
     "--advertised-host",
     metavar="HOST",
-    help="The host name that brokers give to clients. Default: --host, or localhost.",
+    help="The host name that brokers advertise to clients. Default: --host, or localhost.",
 )
 @click.option(
     "--secure",
     is_flag=True,
-    help="Create the cluster with TLS, authentication and an authorizer. Clients use the settings in "
-    "DIR/admin.properties and DIR/user.properties.",
+    help="Create the cluster with TLS, SASL and ACLs. The client properties are in DIR/admin.properties and "
+    "DIR/user.properties.",
 )
 @click.option(
     "--schema-registry",
@@ -86,8 +87,8 @@ USUAL_PORT = -1  # --schema-registry without a value
     cls=options.OptionalValue,
     bare=str(USUAL_PORT),
     metavar="[PORT]",
-    help="Serve a schema registry: the first broker at PORT, the second at PORT+1 ... Default: "
-    f"{node_settings.DEFAULT_REGISTRY_PORT}; 0: any free ports. An existing cluster must be down for it.",
+    help="Serve a schema registry on each broker, at PORT, PORT+1 and so on. Default: "
+    f"{node_settings.DEFAULT_REGISTRY_PORT}; 0: any free ports. An existing cluster must be stopped first.",
 )
 @cluster_folder.api_versions_option
 @dir_option
@@ -111,10 +112,10 @@ def up(
     clone_request: clone.Request | None,
     initial_manifest: "InitialManifest | None",
 ) -> Report:
-    """Start the local cluster, and create it first if there is none. Returns when all nodes serve clients.
+    """Start the local cluster, creating it if needed, and wait until all nodes serve clients.
 
-    Ctrl-C while they start stops those that it has started. With --from, it first copies topics from another cluster;
-    kcli cluster pull later copies what is new there.
+    Ctrl-C during startup stops the nodes that this command started. With --from, it first clones topics from another
+    cluster; kcli cluster pull updates them later.
     """
     cluster, settings = cluster_at(path), node_settings.parse_config(config)
     release = None if api_versions is None else offered_versions.parse_release(api_versions)
@@ -124,7 +125,7 @@ def up(
         if missing := cluster.missing_settings_file():
             raise Failure(
                 f"{missing} is missing: the cluster is incomplete.",
-                f"Put it back, or remove {cluster.path} and create the cluster again.",
+                f"Restore it, or delete {cluster.path} and recreate the cluster.",
             )
         is_new = not cluster.folders()
         places = NodeAddresses(
@@ -214,7 +215,7 @@ def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
             continue
         if folder.is_alive:
             raise Failure(
-                f"--config: node {folder.node} is {folder.state().status}, and settings are only read at the start.",
+                f"--config: node {folder.node} is {folder.state().status}, and configs are only read at startup.",
                 f"First: kcli cluster down{local.dir_option(cluster)}",
             )
         storage.parse_node(format_properties(current | changes), folder.settings, changes)
@@ -225,7 +226,7 @@ def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
 @dir_option
 @options.output
 def down(path: str | None) -> Report:
-    """Stop all nodes cleanly; their files stay."""
+    """Stop all nodes with a controlled shutdown, and keep their data."""
     cluster = existing_cluster(path)
     with cluster.locked():
         running = [folder for folder in cluster.folders() if folder.is_alive]
@@ -241,7 +242,7 @@ def down(path: str | None) -> Report:
 @dir_option
 @options.output
 def wipe(dry_run: bool, yes: bool, path: str | None) -> Report:
-    """Delete a stopped cluster with all records of its topics."""
+    """Delete a stopped cluster and all its data."""
     cluster = cluster_folder.existing_cluster(path) if dry_run else cluster_folder.cluster_to_change(path)
     with cluster.locked():
         running = next((folder for folder in cluster.folders() if folder.is_alive), None)
@@ -257,5 +258,5 @@ def wipe(dry_run: bool, yes: bool, path: str | None) -> Report:
         external_directories = cluster.external_directories()
         cluster.remove()
     text = f"Removed {cluster.path}.\n"
-    text += "".join(f"Not removed, as it is outside the cluster's folder: {path}\n" for path in external_directories)
+    text += "".join(f"Not removed, as it is outside the cluster's directory: {path}\n" for path in external_directories)
     return Report(text, {"removed": cluster.path})

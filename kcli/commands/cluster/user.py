@@ -13,12 +13,12 @@ from kcli.report import Report
 
 @click.command(cls=argparse4j.Tool, examples="kcli cluster user ann")
 @click.argument("name", metavar="NAME")
-@click.option("--renew", is_flag=True, help="Give an existing user a new password.")
+@click.option("--renew", is_flag=True, help="Generate a new password for an existing user.")
 @options.dry_run
 @dir_option
 @options.output
 def user(name: str, renew: bool, dry_run: bool, path: str | None) -> Report:
-    """Add a user to a secured cluster, and write its client settings to DIR/NAME.properties."""
+    """Add a SCRAM user to a secured cluster, and write its client properties to DIR/NAME.properties."""
     if dry_run:
         cluster = existing_cluster(path)
         users.add_user(cluster, name, renew=renew, dry_run=True)

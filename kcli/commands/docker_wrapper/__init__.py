@@ -17,7 +17,7 @@ from kcli.printing import print_result
 
 FILE = "server.properties"
 MISSING_SETTINGS = (
-    "Any variable KAFKA_... replaces all default settings of the image: set all settings that a node needs."
+    "Setting any KAFKA_... variable disables all default configs of the image, so set everything that a node needs."
 )
 
 
@@ -28,24 +28,30 @@ def command() -> None:
 
 @command.command(examples='eval "$(kcli docker-wrapper configure)"')
 def configure() -> None:
-    """Print shell commands that set further variables, derived from the given ones."""
+    """Print shell commands that set the derived environment variables."""
     for line in plan.shell_commands(os.environ, _read):
         print_result(line)
 
 
 @command.command(examples="kcli docker-wrapper properties > server.properties")
 def properties() -> None:
-    """Print the settings that the variables define."""
+    """Print the configs that the environment variables define."""
     print_result(plan.server_properties(os.environ, "", ""))
 
 
 @command.command(examples="kcli docker-wrapper setup -D /etc/kafka/docker -M /mnt/shared/config -F /opt/kafka/config")
-@click.option("--default-configs-dir", "-D", metavar="DIR", required=True, help="The folder of the default file.")
 @click.option(
-    "--mounted-configs-dir", "-M", metavar="DIR", required=True, help="The folder of the user's file, if there is one."
+    "--default-configs-dir", "-D", metavar="DIR", required=True, help="The directory of the default config file."
 )
 @click.option(
-    "--final-configs-dir", "-F", metavar="DIR", required=True, help="The folder for the file that the node uses."
+    "--mounted-configs-dir",
+    "-M",
+    metavar="DIR",
+    required=True,
+    help="The directory of the mounted config file, if there is one.",
+)
+@click.option(
+    "--final-configs-dir", "-F", metavar="DIR", required=True, help="The directory for the final config file."
 )
 @click.option("--ignore-formatted", "-g", is_flag=True, help="Keep formatted directories, and format the others.")
 def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir: str, ignore_formatted: bool) -> int:
@@ -64,7 +70,7 @@ def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir:
         raise Failure("CLUSTER_ID environment variable is not set.")
     cluster_id = cluster_id.strip()  # a file of variables from Windows has carriage returns
     if cluster_id[:1] in ('"', "'"):
-        raise Failure(f"CLUSTER_ID is {cluster_id}, with quotes.", "Files of variables have values without quotes.")
+        raise Failure(f"CLUSTER_ID is {cluster_id}, with quotes.", "Do not quote values in an env file.")
     rest = ["--ignore-formatted"] if ignore_formatted else []
     try:
         return _storage(["format", f"--cluster-id={cluster_id}", "-c", final, *rest])
@@ -76,18 +82,18 @@ def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir:
 
 @command.command(examples="kcli docker-wrapper health")
 def health() -> None:
-    """Check whether the container's node answers; the exit code is 1 if it does not."""
+    """Check whether the container's node responds; the exit code is 1 if it does not."""
     from kcli.cluster import ports, servers  # slow to import, and not needed to start a container
     from kcli.server_files import storage as files
 
     running = servers.recorded_servers()
     if not running:
-        raise Failure("No node runs here.")
+        raise Failure("No node is running here.")
     for server in running:
         listener = files.first_listener(server.config, {})
         answers = ports.answers_api_versions if listener.name.endswith("PLAINTEXT") else ports.accepts_connections
         if not answers(listener.host, listener.port):
-            raise Failure(f"Node {server.node} does not answer at {listener.host}:{listener.port}.")
+            raise Failure(f"Node {server.node} does not respond at {listener.host}:{listener.port}.")
 
 
 def _storage(words: list[str]) -> int:

@@ -105,7 +105,8 @@ def _refuse_bitnami(given: Mapping[str, str]) -> None:
         name_here = f"{PREFIX}{bitnami_names[0].removeprefix(BITNAMI_PREFIX)}"
         raise Failure(
             f"{bitnami_names[0]} is a variable of the image bitnami/kafka.",
-            f"Call it {name_here}, as with apache/kafka, and the others alike; CLUSTER_ID is the cluster's id.",
+            f"Rename it to {name_here}, as for apache/kafka, and the others likewise. The cluster id goes in "
+            "CLUSTER_ID.",
         )
 
 

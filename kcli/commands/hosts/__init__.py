@@ -32,9 +32,10 @@ EXAMPLES = """
 
 @click.group(cls=argparse4j.ToolGroup, examples=EXAMPLES, abbreviated=())
 def command() -> None:
-    """Run a cluster on several hosts, which kcli reaches by ssh. The file cluster.yaml describes it.
+    """Deploy and manage a cluster on several hosts over SSH, from the inventory cluster.yaml.
 
-    kcli uses the ssh of this machine, with its configuration, agent and known hosts; ssh must not need a password.
+    kcli uses this machine's ssh client, with its configuration, agent and known hosts. It must connect without a
+    password.
     """
 
 

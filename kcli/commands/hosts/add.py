@@ -24,9 +24,9 @@ EXAMPLES = """
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.argument("names", metavar="HOST...", nargs=-1, required=True)
-@click.option("--rack", metavar="RACK", help="Their rack (broker.rack).")
-@click.option("--ssh", metavar="TARGET", help="The ssh destination, e.g. admin@h4. Default: the name of the host.")
-@click.option("--controller", is_flag=True, help="Make them controllers, too.")
+@click.option("--rack", metavar="RACK", help="The rack of the new hosts (broker.rack).")
+@click.option("--ssh", metavar="TARGET", help="The SSH destination, such as admin@h4. Default: the host name.")
+@click.option("--controller", is_flag=True, help="Also make the new hosts controllers.")
 @change_options
 @options.output
 def add(
@@ -39,13 +39,13 @@ def add(
     timeout_s: int,
     path: str,
 ) -> Report:
-    """Add hosts to the cluster: write them into the description, and set them up like `up`.
+    """Add hosts to the inventory, and set them up as `up` does.
 
-    They have no partitions at first; kcli reassign balance gives them some. Other hosts that do not answer are left
-    out, so that a new host can replace one that is lost.
+    New hosts have no partitions until you run kcli reassign balance. Unreachable hosts are skipped, so a new host can
+    replace a failed one.
     """
     if ssh is not None and len(names) > 1:
-        raise Failure("--ssh is for a single host.", "Add one at a time, or write them into the description.")
+        raise Failure("--ssh applies to a single host.", "Add one host at a time, or edit the inventory.")
     fields = {name: value for name, value in (("rack", rack), ("ssh", ssh)) if value is not None}
     document = add_hosts(read_document(path), names, fields, controller=controller)
     description = DescriptionChange(path, document)

@@ -175,8 +175,8 @@ def _choose_programs(
         program = plan.find_program(state.programs, cluster.program or "")
         if program is None:
             raise Failure(
-                f"{name} has no kcli {cluster.program}, and this one is {kcli.__version__}.",
-                f"Use kcli {cluster.program} itself, or upgrade:",
+                f"{name} does not have kcli {cluster.program}, and this kcli is version {kcli.__version__}.",
+                f"Run this command with kcli {cluster.program}, or upgrade:",
                 command=("hosts", "upgrade", "--rolling", "--to", kcli.__version__),
             )
         names[name] = program
@@ -209,11 +209,13 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
         if not changes.silent:
             to_restart = _restart(sessions, to_restart, changes.states, timeout_s)
     if changes.silent:
-        print_message(f"The other hosts do not change while {few_of(changes.silent)} does not answer.", on_stdout=True)
+        print_message(
+            f"The other hosts cannot be changed while {few_of(changes.silent)} is unreachable.", on_stdout=True
+        )
         return ()
     return tuple(
-        f"{host.name} still runs with its old settings or program: without it there is no majority of controllers. "
-        "kcli hosts restart stops all nodes, and starts them again."
+        f"{host.name} is still running with its old config or version: restarting it would lose the controller "
+        "majority. kcli hosts restart stops all nodes and starts them again."
         for host in to_restart
     )
 

@@ -11,8 +11,8 @@ from kcli.commands.hosts.survey import survey
 from kcli.report import Report
 
 STATIC_QUORUM = (
-    "A controller that is lost cannot be replaced by another host in this cluster. To change that while all hosts run, "
-    "write 'quorum: dynamic' into the description, then: kcli hosts up\n"
+    "This cluster has a static quorum, so a failed controller cannot be replaced by another host. To change that, set "
+    "'quorum: dynamic' in the inventory while all hosts are running, then: kcli hosts up\n"
 )
 
 
@@ -20,10 +20,10 @@ STATIC_QUORUM = (
 @file_option
 @options.output
 def check(path: str) -> Report:
-    """Check whether all hosts can run the cluster; change nothing.
+    """Check whether all hosts can run the cluster, without changing anything.
 
-    It checks ssh, Python, permissions, disks and clocks, and whether each host can reach the others by their names, at
-    the ports of the cluster. The exit code is 1 if there is a problem.
+    The checks cover SSH, Python, permissions, disks, clocks, and whether each host can reach the cluster's ports on the
+    others. The exit code is 1 if there is a problem.
     """
     with connect(read_cluster(path)) as sessions:
         result = survey(sessions)

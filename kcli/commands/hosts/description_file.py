@@ -35,7 +35,7 @@ def file_option(function: Function) -> Function:
         metavar="FILE",
         default=DEFAULT_FILE,
         callback=remember,
-        help=f"The description. Default: {DEFAULT_FILE}.",
+        help=f"The inventory file. Default: {DEFAULT_FILE}.",
     )(function)
 
 
@@ -52,7 +52,7 @@ def read_cluster(path: str) -> HostsCluster:
 def read_document(path: str) -> dict[str, Any]:
     """The description as a dictionary. Raises Failure."""
     if not os.path.exists(path):
-        raise Failure(f"There is no {path}.", f"Write one: kcli hosts init h1 h2 h3 > {shlex.quote(path)}")
+        raise Failure(f"There is no {path}.", f"Create it: kcli hosts init h1 h2 h3 > {shlex.quote(path)}")
     document: dict[str, Any] = documents.load_yaml(path, "hosts")
     return document
 

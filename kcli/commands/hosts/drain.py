@@ -26,21 +26,21 @@ EXAMPLES = """
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.argument("name", metavar="HOST")
-@click.option("--throttle", metavar="BYTES/S", help="Limit for copying: 5000000, 50MB, 1GiB/s.")
+@click.option("--throttle", metavar="BYTES/S", help="Replication throttle: 5000000, 50MB, 1GiB/s.")
 @options.dry_run
 @options.yes
 @file_option
 def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) -> int:
-    """Move all replicas of a host to the other hosts, as kcli reassign drain does.
+    """Reassign all replicas of a host to the other hosts, like kcli reassign drain.
 
-    To resume it after an interruption, repeat the command. The host stays in the cluster: see kcli hosts remove. It
-    may be offline: then the other hosts copy from one another.
+    To resume after an interruption, run the command again. The host stays in the cluster until kcli hosts remove. If it
+    is offline, the data is copied from the other replicas.
     """
     cluster = read_cluster(path)
     (host,) = choose_hosts(cluster, [name])
     other_nodes = [node for node in cluster.nodes if node.id not in host.brokers and node.port is not None]
     if not host.brokers or not other_nodes:
-        raise Failure(f"{name} is {'the only' if host.brokers else 'no'} broker: there is nothing to move.")
+        raise Failure(f"{name} is {'the only' if host.brokers else 'not a'} broker: there is nothing to reassign.")
     bootstrap = ["--bootstrap-server", node_settings.bootstrap_servers(other_nodes)]
     topics = describe_topics(other_nodes)
     if topics is not None and not partitions_on(topics, host.brokers)[0]:
@@ -56,7 +56,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
     with admin_client.connect(connection(cluster, without=host.brokers)) as admin:
         moves = admin.list_partition_reassignments()
     if moves and os.path.exists(plan_file):
-        print_message("It was started before, and is resumed.", on_stdout=True)
+        print_message("Resuming the earlier drain.", on_stdout=True)
         if exit_code := run_kcli(["reassign", "apply", plan_file, *common_options]):
             return exit_code
     words = ["reassign", "drain", *brokers, "--plan-file", plan_file, "--execute", *["--yes"] * yes]

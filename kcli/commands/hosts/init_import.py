@@ -25,13 +25,12 @@ IMPORT_EXAMPLES = """
 
 @click.command(cls=argparse4j.Tool, examples=INIT_EXAMPLES)
 @click.argument("names", metavar="HOST...", nargs=-1, required=True)
-@click.option("--cores", type=options.INT, metavar="N", default=1, help="Brokers on each host. Default: 1.")
+@click.option("--cores", type=options.INT, metavar="N", default=1, help="Number of brokers per host. Default: 1.")
 def init(names: Sequence[str], cores: int) -> None:
-    """Print the description of a new cluster. Edit it and keep it: the cluster_id identifies the data on the hosts.
+    """Print the inventory of a new cluster. Edit it and keep it: its cluster_id identifies the data on the hosts.
 
-    All hosts are brokers, and the first three are controllers, too; with fewer than three hosts, one is a controller. A
-    broker uses one processor core, so larger hosts can have several. Then replicas of a partition are on different
-    hosts.
+    All hosts are brokers, and the first three are also controllers; with fewer than three hosts, only one is. A broker
+    uses one CPU core, so larger hosts can run several. The replicas of a partition are still placed on different hosts.
     """
     import yaml  # slow to import
 
@@ -45,12 +44,14 @@ def init(names: Sequence[str], cores: int) -> None:
 @click.command("import", cls=argparse4j.Tool, examples=IMPORT_EXAMPLES)
 @click.argument("files", metavar="[HOST=]FILE...", nargs=-1, required=True)
 @click.option(
-    "--cluster-id", metavar="ID", help="The id of the existing cluster. Default: a new one, for a new cluster like it."
+    "--cluster-id",
+    metavar="ID",
+    help="The id of the existing cluster. Default: a new id, for a new cluster with the same layout.",
 )
 def import_(files: Sequence[str], cluster_id: str | None) -> None:
-    """Print the description of a cluster from the server.properties of all its nodes, with KRaft or ZooKeeper.
+    """Print the inventory of an existing KRaft or ZooKeeper cluster, from the server.properties of all its nodes.
 
-    Standard error shows what has to be done before `kcli hosts up`, and what would change.
+    Standard error shows what you must do before `kcli hosts up`, and what would change.
     """
     from kcli.server_files import new_id, unknown_node_settings
 

@@ -52,10 +52,10 @@ class _RunTool(argparse4j.Tool):
 @file_option
 @options.output
 def run(line: str, names: Sequence[str], path: str) -> Report:
-    """Run a shell command on all hosts at once. Each line of the output begins with the name of its host.
+    """Run a shell command on all hosts in parallel. Each output line begins with the host name.
 
-    The exit code is 1 if the command fails on a host; it still runs on the others. Several words are joined to one
-    command, as ssh does it; text in quotes does not change.
+    If the command fails on a host, it still runs on the others, and the exit code is 1. As with ssh, the arguments are
+    joined into one command; quoted text is passed unchanged.
     """
     cluster = read_cluster(path)
     hosts = choose_hosts(cluster, names)
@@ -67,7 +67,13 @@ def run(line: str, names: Sequence[str], path: str) -> Report:
 @hosts_argument
 @click.option("--follow", "-f", is_flag=True, help="Keep printing new lines, until Ctrl-C.")
 @click.option(
-    "--lines", "-n", "count", type=options.INT, metavar="N", default=DEFAULT_LINES, help="How many. Default: 100."
+    "--lines",
+    "-n",
+    "count",
+    type=options.INT,
+    metavar="N",
+    default=DEFAULT_LINES,
+    help="Number of lines. Default: 100.",
 )
 @file_option
 def logs(names: Sequence[str], follow: bool, count: int, path: str) -> int:
@@ -148,13 +154,13 @@ def _run_on_hosts(hosts: Sequence[Host], command: Callable[[Host], str], *, is_t
 @file_option
 @options.output
 def copy(source: str, folder: str, names: Sequence[str], path: str) -> Report:
-    """Copy a file, or a folder with its contents, into a folder on all hosts.
+    """Copy a file or directory into a directory on all hosts.
 
-    Each file is replaced as a whole; after a failure it is the old one.
+    Each file is replaced atomically, so a failure leaves the old version.
     """
     hosts = choose_hosts(read_cluster(path), names)
     if not os.path.isabs(folder):
-        raise Failure(f"{folder}: the folder on the hosts must be an absolute path.")
+        raise Failure(f"{folder}: the directory on the hosts must be an absolute path.")
     with tempfile.NamedTemporaryFile() as packed, connect(read_cluster(path)) as sessions:
         approve_change(sessions.cluster)
         try:

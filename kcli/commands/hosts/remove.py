@@ -38,15 +38,15 @@ EXAMPLES = """
 @click.option(
     "--accept-data-loss",
     is_flag=True,
-    help="For a host that is lost: give up the records that no other host has. Their partitions become empty.",
+    help="For a failed host: accept the loss of records that no other host has. Their partitions are recreated empty.",
 )
 @change_options
 @options.output
 def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_s: int, path: str) -> Report:
-    """Take a host without partitions out of the cluster. To move its partitions away first: kcli hosts drain
+    """Decommission a host that has no partitions. First reassign them with kcli hosts drain.
 
-    Its nodes stop for good and are unregistered, and it is removed from the description; its files stay. If it is a
-    controller, another host becomes one in its place, if there is one. A host that is lost can be removed, too.
+    Its nodes are stopped permanently and unregistered, and it is removed from the inventory; its files are kept. If it
+    is a controller, another host replaces it, if one is available. You can also remove a host that has failed.
     """
     document = read_document(path)
     (host,) = choose_hosts(parse_description(document), [name])
@@ -83,7 +83,11 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
     """
     topics = describe_topics(cluster.nodes)
     if topics is None:
-        raise Failure(f"No other broker can report what {host.name} holds.", "See:", command=("hosts", "status"))
+        raise Failure(
+            f"Cannot check the replicas of {host.name}, because no other broker responds.",
+            "See:",
+            command=("hosts", "status"),
+        )
     count, only_there = lost_partitions.partitions_on(topics, host.brokers)
     names = lost_partitions.names(only_there)
     if count > len(names) or (count and not is_lost):
@@ -92,8 +96,8 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
         )
     if names and not accept_data_loss:
         raise Failure(
-            f"{host.name} does not answer, and no other host has all records of {few_of(names)}.",
-            "Bring it back. If it is lost for good, give these records up:",
+            f"{host.name} is unreachable, and no other host has all records of {few_of(names)}.",
+            "Bring it back or, if it is permanently lost, accept the data loss:",
             command=("hosts", "remove", host.name, "--accept-data-loss"),
         )
     return only_there

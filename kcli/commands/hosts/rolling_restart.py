@@ -79,7 +79,7 @@ def restart_hosts(
         (failure,) = serve(sessions, [host], ["stop", "start"], states).values()
         if failure is not None:
             raise Failure(f"{host.name}: {failure.message}", "See:", command=("hosts", "logs", host.name))
-        wait_for_cluster(sessions, nodes, timeout_s, f"{progress_text}{host.name} catches up ", [host])
+        wait_for_cluster(sessions, nodes, timeout_s, f"{progress_text}waiting for {host.name} to catch up ", [host])
 
     order = sorted(hosts, key=lambda host: quorum is not None and host.members[0].node.id == quorum.leader)
     return restart_in_turn(order, lambda host: host.name, restart, STATUS_COMMAND)

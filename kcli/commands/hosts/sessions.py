@@ -77,8 +77,9 @@ class Sessions:
             response = self.on(host).request("lock", home=self.cluster.directory, operator=f"{operator}, since {began}")
             if response["taken_by"] is not None:
                 raise Failure(
-                    f"Somebody else changes this cluster now: {response['taken_by']}",
-                    f"Wait until that has ended. If its machine is gone, end it at {host.name}: kill {response['pid']}",
+                    f"Someone else is changing this cluster: {response['taken_by']}",
+                    f"Wait until they have finished. If their machine is gone, release the lock on {host.name}: kill "
+                    f"{response['pid']}",
                 )
 
     def close(self) -> None:

@@ -30,7 +30,7 @@ from kcli.report import Report
 @file_option
 @options.output
 def start(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
-    """Start the nodes that do not run."""
+    """Start the nodes that are not running."""
     with connect(read_cluster(path)) as sessions:
         hosts = choose_hosts(sessions.cluster, names)
         if not dry_run:
@@ -68,10 +68,10 @@ def _split_by_setup(
 @file_option
 @options.output
 def stop(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
-    """Stop the nodes of one host, if the cluster can do without them; or all nodes.
+    """Stop the nodes of one host if that is safe, or stop all nodes.
 
-    One host is not stopped while another one is offline or has to catch up, or if no majority of controllers would be
-    left.
+    A single host is not stopped while another is offline or catching up, or if the controller quorum would lose its
+    majority.
     """
     with connect(read_cluster(path)) as sessions:
         cluster = sessions.cluster
@@ -83,7 +83,7 @@ def stop(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
         if len(hosts) < len(cluster.hosts):
             _check_stop(cluster, hosts, running)
         elif running and not dry_run:
-            consequence = f"The nodes of all {len(running)} hosts stop: the cluster is offline then."
+            consequence = f"This stops the nodes of all {len(running)} hosts, and takes the cluster offline."
             require_confirmation([consequence], "Stop them?", yes=yes)
         if dry_run:
             names_of_hosts = [host.name for host in hosts]
@@ -100,7 +100,7 @@ def _check_stop(cluster: HostsCluster, hosts: Sequence[Host], running: set[str])
         return
     reason, _ = cluster_health.unhealthy_reason(cluster.nodes, None)
     if reason is not None:
-        raise Failure(f"The cluster cannot do without another node now: {reason}.", "See: kcli hosts status")
+        raise Failure(f"It is not safe to stop another node now: {reason}.", "See: kcli hosts status")
 
 
 def _stop(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostState]) -> dict[str, Failure | None]:
@@ -114,18 +114,18 @@ def _stop(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostSt
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts restart --rolling\nkcli hosts restart h2")
 @hosts_argument
-@click.option("--rolling", is_flag=True, help="One host after the other, while clients continue to work.")
+@click.option("--rolling", is_flag=True, help="Restart one host at a time, without downtime.")
 @options.dry_run
 @options.yes
 @timeout_option
 @file_option
 @options.output
 def restart(names: Sequence[str], rolling: bool, dry_run: bool, yes: bool, timeout_s: int, path: str) -> Report:
-    """Restart the nodes of one host, all at once, or (--rolling) one host after the other, the active controller last.
+    """Restart one host, all hosts at once, or (--rolling) one host at a time, the active controller last.
 
-    Before each restart, and at the end, a rolling restart waits until every broker is alive, no partition is
-    under-replicated, and every node has the committed metadata. Ctrl-C leaves no node stopped, and reports what has
-    been restarted.
+    Before each restart and at the end, a rolling restart waits until all brokers are alive, no partition is
+    under-replicated, and all nodes have the committed metadata. After Ctrl-C, it leaves no node stopped, and reports
+    which hosts were restarted.
     """
     with connect(read_cluster(path)) as sessions:
         cluster = sessions.cluster
@@ -134,11 +134,11 @@ def restart(names: Sequence[str], rolling: bool, dry_run: bool, yes: bool, timeo
             sessions.lock_cluster()
         states, silent = sessions.states(cluster.hosts)
         if silent:
-            raise Failure("\n".join(failure_lines(silent)), "No node is restarted while a host does not answer.")
+            raise Failure("\n".join(failure_lines(silent)), "No node can be restarted while a host is unreachable.")
         if rolling or len(hosts) < len(cluster.hosts):
             check_rolling_restart(cluster, [host.name for host in hosts])
             if stopped := [name for name, state in states.items() if not state.servers]:
-                raise Failure(f"{stopped[0]} does not run.", "First:", command=("hosts", "start", stopped[0]))
+                raise Failure(f"{stopped[0]} is not running.", "First:", command=("hosts", "start", stopped[0]))
             # Where a host cannot connect to another one now, a restarted node would not find the cluster again.
             checks.require_no_problems(connection_problems(sessions, cluster.hosts, states))
             if dry_run:
@@ -147,7 +147,7 @@ def restart(names: Sequence[str], rolling: bool, dry_run: bool, yes: bool, timeo
             return Report(render.results(results), {"hosts": [{"name": name, "error": None} for name in results]})
         if dry_run:
             return dry_runs.report(["stop all nodes at once, and start them again"])
-        consequence = "All nodes stop, and start again: meanwhile the cluster is offline."
+        consequence = "This restarts all nodes at once, and takes the cluster offline until they are back."
         require_confirmation([consequence], "Restart them?", yes=yes)
         with resumable("kcli hosts start"):
             _, failures = parallel.split_failures(_stop(sessions, hosts, states))

@@ -20,8 +20,8 @@ from kcli.report import Report
 def status(path: str) -> Report:
     """Show the state of hosts and nodes, the active controller (*), and how many partitions each node leads.
 
-    UNDER-REPL counts the partitions that the node leads and whose ISR lacks replicas. A dash: there is no such value,
-    or no node can report it. The exit code is 1 if a host does not answer or a node does not run.
+    UNDER-REPL counts the under-replicated partitions that the node leads. A dash means that the value does not apply or
+    is unknown. The exit code is 1 if a host is unreachable or a node is not running.
     """
     with connect(read_cluster(path)) as sessions:
         cluster = sessions.cluster

@@ -96,4 +96,4 @@ def _check_settings(cluster: HostsCluster) -> None:
     for line in unknown_node_settings({name: value for member in members for name, value in member.settings.items()}):
         print_message(line.removeprefix("--config "))
     for member in members if cluster.server != KAFKA else ():
-        storage.parse_node(format_properties(member.settings), f"the settings of node {member.node.id}")
+        storage.parse_node(format_properties(member.settings), f"the configs of node {member.node.id}")

@@ -25,11 +25,11 @@ COMMAND = "kcli hosts up"
 @manifest_option
 @options.output
 def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "InitialManifest | None") -> Report:
-    """Create the cluster on the hosts, or change it to what the description says now.
+    """Create the cluster on the hosts, or update it to match the inventory.
 
-    It checks all hosts, and shows what would change. If you agree, it copies the program, writes settings, formats
-    empty directories and starts nodes. Nodes that run with old settings are restarted one after the other. To resume it
-    after an interruption, repeat the command.
+    The command checks all hosts and shows what would change. After confirmation, it copies the program, writes the
+    configs, formats empty directories and starts the nodes. Nodes with outdated configs get a rolling restart. To
+    resume after an interruption, run the command again.
     """
     with connect(read_cluster(path)) as sessions:
         if not dry_run:

@@ -31,26 +31,26 @@ EXAMPLES = """
     "--to",
     "new_version",  # `version` is the parameter of --version
     metavar="VERSION",
-    help="The version of this kcli, or one that the hosts had before. For Apache Kafka: its folder on the hosts, or an "
-    "archive to copy there.",
+    help="The version of this kcli, or one that the hosts ran before. For Apache Kafka: its directory on the hosts, "
+    "or an archive to copy there.",
 )
-@click.option("--rolling", is_flag=True, help="One host after the other, while clients continue to work.")
-@click.option("--finalize", is_flag=True, help="Then enable all features of the new version. This cannot be undone.")
+@click.option("--rolling", is_flag=True, help="Upgrade one host at a time, without downtime.")
+@click.option("--finalize", is_flag=True, help="Enable all features of the new version. This cannot be undone.")
 @change_options
 @options.output
 def upgrade(
     new_version: str | None, rolling: bool, finalize: bool, dry_run: bool, yes: bool, timeout_s: int, path: str
 ) -> Report:
-    """Run another version of the server on all hosts; each host is back in sync before the next one stops.
+    """Perform a rolling upgrade of all hosts; each host is back in sync before the next one stops.
 
-    Until the new features are enabled, the same command with the old version goes back. The description is changed,
-    too.
+    The inventory is updated as well. Until you use --finalize, the same command with the old version rolls back.
     """
     if new_version is None and not finalize:
-        raise Usage("--to VERSION, or --finalize", f"This kcli is {kcli.__version__}.")
+        raise Usage("--to VERSION or --finalize is required", f"This kcli is {kcli.__version__}.")
     if new_version is not None and not rolling:
         raise Usage(
-            "--to goes with --rolling", "All at once: kcli hosts stop, the version in the description, then up."
+            "--to requires --rolling",
+            "To upgrade all hosts at once: kcli hosts stop, set the version in the inventory, then kcli hosts up.",
         )
     old_document = read_document(path)
     document = dict(old_document)

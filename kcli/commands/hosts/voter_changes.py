@@ -31,15 +31,15 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
             quorum = admin.describe_quorum()
             if offline := sorted({voter.id for voter in quorum.voters} - voters.voters_in_sync(quorum)):
                 raise Failure(
-                    f"Controller {offline[0]} is offline, and this cluster has not changed its controllers before: for "
-                    "the first time all of them have to run.",
-                    "Start it; or, if its host is lost for good, give another machine its name, and run kcli hosts up. "
-                    "See docs/guides/hosts.md, 'Replace a failed host'",
+                    f"Controller {offline[0]} is offline, but all controllers must be running the first time that a "
+                    "cluster changes them.",
+                    "Start it or, if its host is permanently lost, give another machine its name and run kcli hosts "
+                    "up. See docs/guides/hosts.md, 'Replace a failed host'",
                 )
             if time.monotonic() >= deadline:
                 raise Failure(
                     f"The controllers of cluster {cluster.id} cannot be changed: {refused.message}",
-                    "That requires nodes of kcli, or of Apache Kafka 4.1 or newer.",
+                    "That requires kcli's server, or Apache Kafka 4.1 or later.",
                 )
             time.sleep(POLL_S)  # a new active controller may not know yet what the others support
 
@@ -57,8 +57,8 @@ def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
     while quorum is None or not {replica.id for replica in quorum.observers}.issuperset(changes.joining):
         if time.monotonic() >= deadline:
             raise Failure(
-                f"The controllers have not found node {changes.joining[0]} after {DISCOVERY_S:.0f} s.",
-                "See its log; then repeat:",
+                f"The controllers did not discover node {changes.joining[0]} within {DISCOVERY_S:.0f} s.",
+                "Check its log, then retry:",
                 command=("hosts", "up"),
             )
         time.sleep(POLL_S)

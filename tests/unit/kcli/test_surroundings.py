@@ -99,8 +99,8 @@ def test_a_node_in_a_container_can_only_be_stopped_there(tmp_path: Path) -> None
     """The folder is also visible outside, but there the pid belongs to another process."""
     result = Surrounding(tmp_path).containers().run(IN_CONTAINER.format(port=free_port()))
     refused, advice, *rest = result.stderr.splitlines()
-    assert refused == "Node 0 runs, but kcli cluster has not started it here."
-    assert advice.startswith("Stop it where it was started, as in its container, or with: kill ")
+    assert refused == "Node 0 is running, but was not started here by kcli cluster."
+    assert advice.startswith("Stop it where it was started, such as in its container, or with: kill ")
     assert rest == ["Node 0 is running.", f"First: kcli cluster down --dir {tmp_path}/c"]
     assert "\n0     stopped " in result.stdout
 
@@ -124,13 +124,13 @@ def test_folder_names_that_settings_cannot_contain_are_refused(name: str, tmp_pa
         Cluster(tmp_path / name)
     result = Surrounding(tmp_path).kcli("cluster", "up", "--dir", name)
     assert (result.stdout, result.stderr.splitlines(), result.returncode) == ("", list(refused.value.lines), 1)
-    assert "a cluster's folder cannot contain" in refused.value.message
+    assert "a cluster's directory cannot contain" in refused.value.message
 
 
 def test_a_misspelled_setting_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """It may exist in another version, so the cluster is created."""
     output = (
-        "--config auto.create.topic.enable=false: there is no such setting; it is ignored. "
+        "--config auto.create.topic.enable=false: this config is unknown and will be ignored. "
         "Did you mean auto.create.topics.enable?\n"
     )
     with Cluster(tmp_path / "c", config={"auto.create.topic.enable": "false"}):
@@ -139,7 +139,7 @@ def test_a_misspelled_setting_is_reported(tmp_path: Path, capsys: pytest.Capture
 
 @pytest.mark.parametrize(
     ("limit", "message"),
-    [(1, "The system allows no more processes here."), (3, "Node 0 was ended by SIGABRT while it started.")],
+    [(1, "The system's process limit is reached."), (3, "Node 0 was ended by SIGABRT during startup.")],
 )
 def test_a_limit_of_processes_is_reported(limit: int, message: str, public: Path) -> None:
     surrounding = Surrounding(public).few_processes(limit)
@@ -154,7 +154,7 @@ def test_a_missing_address_of_localhost_is_reported(tmp_path: Path) -> None:
     result = surrounding.kcli("cluster", "up")
     assert (result.stdout, result.returncode) == ("", 1)
     assert result.stderr.splitlines() == [
-        "localhost has no address on this machine: /etc/hosts lacks the line '127.0.0.1 localhost'.",
+        "Cannot resolve localhost: /etc/hosts lacks the line '127.0.0.1 localhost'.",
         "Add it, or use the address itself: kcli cluster up --host 127.0.0.1",
     ]
 

@@ -141,7 +141,7 @@ def test_only_the_admin_of_a_secure_cluster_has_rights(cluster):
     assert set(Producer(cluster.client_config()).list_topics(timeout=30).topics) == {"events", "orders", "users"}
     assert Producer(cluster.client_config("user")).list_topics(timeout=30).topics == {}
     assert "SCRAM-SHA-512" in cluster.client_properties("user").read_text()
-    with pytest.raises(Failure, match="knows no password of 'ann', only those of admin and user"):
+    with pytest.raises(Failure, match="has no stored password for 'ann', only for admin and user"):
         cluster.client_config("ann")
 
 
@@ -300,7 +300,7 @@ def test_the_commands_do_the_same_for_other_languages(cluster, admin, manifest, 
     out, err, code = kcli("wait", "billing", "--timeout", "10ms")
     assert (out, code) == ("", 1)
     assert err.startswith("Group 'billing' is not stable after 0.01 s: it is Empty with 0 members.\n")
-    assert kcli("reset", "--dry-run")[0].endswith(f"settings of the cluster in {cluster.dir}.\nNothing was changed.\n")
+    assert kcli("reset", "--dry-run")[0].endswith(f"configs of the cluster in {cluster.dir}.\nNothing was changed.\n")
     assert len(admin.list_topics()) == 4
     assert kcli("reset") == ("The cluster is empty.\n", "", 0)
     assert admin.list_topics() == ()
@@ -313,7 +313,7 @@ def test_the_commands_do_the_same_for_other_languages(cluster, admin, manifest, 
 
 def test_topics_may_be_a_list_and_bad_arguments_are_named(shared_cluster) -> None:
     shared_cluster.compact(["users"])
-    with pytest.raises(Failure, match="The timeout must be a number of seconds from 0 on, not None"):
+    with pytest.raises(Failure, match="The timeout must be a non-negative number of seconds, not None"):
         shared_cluster.wait_until_consumed("billing", timeout=None)
     with pytest.raises(Failure, match="A group cannot have '2' members"):
         shared_cluster.wait_for_group("billing", members="2")

@@ -30,10 +30,12 @@ _source_options = options.together(
         "from_context",
         metavar="CONTEXT",
         shell_complete=contexts.complete_name,
-        help="Clone from the cluster of this context: the same records at the same offsets. It is only read.",
+        help="Clone from the cluster of this context, preserving offsets. The source is never changed.",
     ),
-    click.option("--from-bootstrap-server", metavar="HOST:PORT,...", help="Clone from these brokers instead."),
-    click.option("--from-config", metavar="FILE", help="Client properties for the source, with its login."),
+    click.option(
+        "--from-bootstrap-server", metavar="HOST:PORT,...", help="Clone from these brokers instead of a context."
+    ),
+    click.option("--from-config", metavar="FILE", help="Client properties for the source, such as its credentials."),
 )
 _selection_options = options.together(
     click.option(
@@ -48,7 +50,7 @@ _selection_options = options.together(
         metavar="NAME",
         shell_complete=functools.partial(options.group_names, prefix="from"),
         multiple=True,
-        help="Copy the committed offsets of this group; without --topic, also its topics. Repeatable.",
+        help="Copy the committed offsets of this group and, without --topic, its topics; repeatable.",
     ),
     range_options.since,
     range_options.from_offset,
@@ -66,7 +68,8 @@ _run_options = options.together(
     click.option(
         "--max-size",
         metavar="SIZE",
-        help="Copy at most so much: 2GB. Of a new topic without --since, its newest records.",
+        help="Copy at most this much data, such as 2GB. For a new topic without --since, the newest records are "
+        "copied.",
     ),
     range_options.limit_rate,
     click.option(
@@ -104,7 +107,7 @@ def _with_request(body: Body) -> Body:
     ) -> object:
         origin = _origin(from_context, from_bootstrap_server, from_config)
         if origin is None and click.get_current_context().info_name == "clone":
-            raise Usage("kcli clone needs the cluster to copy from", "Name its context or its address: kcli clone prod")
+            raise Usage("kcli clone needs a source cluster", "Specify its context or address: kcli clone prod")
         request = Request(
             origin,
             _names("--topic", [name for names in topic for name in names.split(",")]),
@@ -123,7 +126,7 @@ def _with_request(body: Body) -> Body:
 
 def _origin(context: str | None, bootstrap: str | None, config: str | None) -> Origin | None:
     if context is not None and bootstrap is not None:
-        raise Setup(f"--from {context} and --from-bootstrap-server each name a cluster", "Leave one of them out.")
+        raise Setup(f"--from {context} and --from-bootstrap-server both specify a cluster", "Use only one of them.")
     if context is not None and ":" in context:  # an address: no context has such a name
         return Origin(None, context, config)
     return None if (context, bootstrap, config) == (None, None, None) else Origin(context, bootstrap, config)
@@ -132,7 +135,7 @@ def _origin(context: str | None, bootstrap: str | None, config: str | None) -> O
 def _names(option: str, values: Sequence[str]) -> tuple[str, ...]:
     names = tuple(dict.fromkeys(value.strip() if option == "--topic" else value for value in values))
     if "" in names:
-        raise Setup(f"{option} has no name", "Is it a variable that is not set?")
+        raise Setup(f"{option} is empty", "Is a shell variable unset?")
     return names
 
 
@@ -190,15 +193,15 @@ def _fill_registry(cluster: LocalCluster) -> tuple[str, ...]:
 @click.command(cls=argparse4j.Tool, examples=PULL_EXAMPLES)
 @cluster_folder.dir_option
 @click.option(
-    "--discard-local", is_flag=True, help="Delete the records that were written to the cloned topics in this cluster."
+    "--discard-local", is_flag=True, help="Delete the records that were produced locally to the cloned topics."
 )
 @options.together(_run_options, _source_options, _with_request)
 @options.output
 def pull(path: str | None, discard_local: bool, clone_request: Request | None) -> Report:
-    """Copy what is new at the source of a clone (kcli cluster up --from), and the offsets of its groups.
+    """Update a clone (kcli cluster up --from) with new records and group offsets from its source.
 
-    Nodes that run are stopped meanwhile, and started again. The options --from... are needed only if the source has
-    another address or login than before.
+    Running nodes are stopped during the copy, and then restarted. The --from options are needed only if the source's
+    address or credentials have changed.
     """
     cluster = cluster_folder.cluster_to_change(path)
     with cluster.locked():

@@ -46,7 +46,7 @@ class Comparison:
                 self.continued.append(source)
         elif not is_requested:
             del self.topics[name]
-            self._notice(f"Topic {name} was deleted in the local cluster, so it is not pulled any more.")
+            self._notice(f"Topic {name} was deleted in the local cluster, so it is no longer pulled.")
         elif source is None:
             self.conflicts[Conflict.MISSING_AT_SOURCE].append(name)
         elif local is not None and not (local.id == source.id and self._is_empty(name, local.partitions)):
@@ -67,8 +67,8 @@ class Comparison:
             names = few_of([topic.name for topic in self.continued])
             options = "--since and --last" if bounds.from_offset is None else "--from-offset, --since and --last"
             self._notice(
-                f"The clone has {names} already, and continues at its end: {options} do not apply.\n"
-                "For earlier records, wipe the cluster and clone again, or use another --dir."
+                f"The clone already has {names} and only appends new records, so {options} do not apply.\nFor earlier "
+                "records, wipe the cluster and clone again, or use another --dir."
             )
         positions, keys_by_bounds = self._positions(admin, source), defaultdict[Bounds, list[TopicPartition]](list)
         for key in positions:

@@ -33,8 +33,8 @@ def import_schemas(cluster: LocalCluster) -> None:
             refused[f"version {version.version} of {version.subject}"] = refusal.message
     if refused:
         raise Failure(
-            f"The local schema registry refuses {few_of(refused)}: {next(iter(refused.values()))}",
-            "Applications that use it cannot read the records of these schemas; kcli can.",
+            f"The local schema registry rejected {few_of(refused)}: {next(iter(refused.values()))}",
+            "Applications that use this registry cannot decode records with these schemas, but kcli can.",
         )
 
 

@@ -10,20 +10,20 @@ from kcli.records.ranges.offset_range import OffsetRange
 from kcli.text.units import count_of, format_size
 
 MAX_SHOWN_PARTITIONS = 20
-CLONE_AGAIN = "To clone it anew, delete the topic in the local cluster, and run: kcli cluster up --topic NAME{dir}"
-OWN_REGISTRY = "the clone has a schema registry of its own, which may have given their ids to other schemas"
+CLONE_AGAIN = "To clone it again, delete the topic in the local cluster, and run: kcli cluster up --topic NAME{dir}"
+OWN_REGISTRY = "the clone has its own schema registry, which may have assigned their ids to other schemas"
 CONFLICTS = {
     Conflict.MISSING_AT_SOURCE: (
-        "it does not exist at the source any more, or you may not describe it.",
+        "it no longer exists at the source, or you lack the Describe permission.",
         "To remove it from the clone, delete the topic in the local cluster.",
     ),
-    Conflict.RECREATED_AT_SOURCE: ("it was deleted and created again at the source.", CLONE_AGAIN),
-    Conflict.OTHER_LOCAL_TOPIC: ("the local cluster has a topic of its own with this name.", CLONE_AGAIN),
+    Conflict.RECREATED_AT_SOURCE: ("it was deleted and recreated at the source.", CLONE_AGAIN),
+    Conflict.OTHER_LOCAL_TOPIC: ("the local cluster already has a different topic with this name.", CLONE_AGAIN),
     Conflict.SOURCE_EPOCH_TOO_HIGH: ("its leader epochs at the source have reached the local ones.", CLONE_AGAIN),
     Conflict.TRUNCATED_AT_SOURCE: ("the source has lost records that the clone has.", CLONE_AGAIN),
-    Conflict.NO_LEADER: ("no broker of the source leads it now.", "When one does: kcli cluster pull{dir}"),
+    Conflict.NO_LEADER: ("it has no leader at the source.", "Once it has one: kcli cluster pull{dir}"),
     Conflict.LOCAL_RECORDS: (
-        "records were written to the clone at the offsets where those of the source belong.",
+        "locally produced records occupy the offsets that the source's records need.",
         "To delete these records and continue: kcli cluster pull --discard-local{dir}",
     ),
 }
@@ -40,8 +40,8 @@ def conflicts(names: Mapping[Conflict, Sequence[str]], dir_option: str) -> tuple
 
 def schemas_not_copied(reason: str, dir_option: str) -> str:
     return (
-        f"The schemas of the source are not copied: {reason.rstrip('.')}.\n"
-        f"To copy those of the topics' subjects and of new records: kcli cluster pull --schemas{dir_option}"
+        f"The source's schemas were not copied: {reason.rstrip('.')}.\nTo copy the topics' subjects and the schemas "
+        f"of new records: kcli cluster pull --schemas{dir_option}"
     )
 
 
@@ -60,9 +60,15 @@ def group_notes(
             before.append(f"{place} (the first is {logs[key].start})")
         elif committed.offset > logs[key].end:
             beyond.append(f"{place} (the end is {logs[key].end})")
-    reset = "Its consumers will go where their auto.offset.reset says."
-    notes = [f"Group {group} stands before the first copied record: {few_of(before)}. {reset}"] if before else []
-    return notes + ([f"Group {group} stands after the last copied record: {few_of(beyond)}. {reset}"] if beyond else [])
+    reset = "Its consumers will follow auto.offset.reset."
+    notes = (
+        [f"The offsets of group {group} are before the first copied record: {few_of(before)}. {reset}"]
+        if before
+        else []
+    )
+    return notes + (
+        [f"The offsets of group {group} are after the last copied record: {few_of(beyond)}. {reset}"] if beyond else []
+    )
 
 
 def amount(records: int, size: int) -> str:

@@ -60,7 +60,7 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
         if schemas is not None:
             schemas.fetch_subjects(selection.topics)
         if running := [folder for folder in cluster.folders() if folder.is_alive]:
-            print_message("The local cluster stops while its files are written.")
+            print_message("Stopping the local cluster to write its files.")
             cluster.set_nodes_to_restart(cluster.nodes_to_run())
             nodes.stop_nodes(running)
         local = stack.enter_context(open_stopped_cluster(cluster))
@@ -74,19 +74,19 @@ def _clone_and_connection(cluster: LocalCluster, request: Request) -> tuple[Clon
     clone = state.load(cluster)
     origin = request.origin or (clone.origin if clone else None)
     if origin is None and (request.topics or request.groups):
-        raise Failure("No source is named.", "Add --from CONTEXT, or --from-bootstrap-server HOST:PORT.")
+        raise Failure("No source cluster was specified.", "Add --from CONTEXT, or --from-bootstrap-server HOST:PORT.")
     if origin is None:
-        advice = f"To make one: kcli cluster up --from CONTEXT --topic NAME{nodes.dir_option(cluster)}"
-        raise Failure(f"The cluster in {cluster.path} is no clone.", advice)
+        advice = f"To create one: kcli cluster up --from CONTEXT --topic NAME{nodes.dir_option(cluster)}"
+        raise Failure(f"The cluster in {cluster.path} is not a clone.", advice)
     if origin.context is None and origin.bootstrap is None and not _has_address(origin.config):
         if clone is None:
             raise Setup(f"{origin.config} has no {target.BOOTSTRAP}", "Add --from-bootstrap-server HOST:PORT.")
         origin = clone.origin._replace(config=origin.config)  # only the login is new
     if clone is None and not request.topics and not request.groups:
-        raise Failure("Nothing is chosen to be cloned.", "Add --topic NAME, or --group NAME for the topics of a group.")
+        raise Failure("No topic or group was selected.", "Add --topic NAME, or --group NAME for the topics of a group.")
     clone = clone or Clone(origin, None, request.isolation_level or plan.READ_COMMITTED)
     if request.isolation_level not in (None, clone.isolation_level):
-        raise Failure(f"This clone is read with {clone.isolation_level}.", "Create another one with --dir.")
+        raise Failure(f"This clone uses the isolation level {clone.isolation_level}.", "Create another one with --dir.")
     if origin.context is not None:
         click.get_current_context().meta[CONTEXT] = origin.context
     connection = connecting.connect_to(origin.bootstrap, origin.config)
@@ -117,11 +117,11 @@ def _check_source(cluster: LocalCluster, clone: Clone, admin: Admin) -> Clone:
             failure.advice = "Check the address of the source, and that this machine can reach it."
         raise
     if cluster_id == cluster.folders()[0].cluster_id:
-        raise Failure("The source is this cluster itself.", "Give the clone a folder of its own: --dir DIR --port 0")
+        raise Failure("The source is this cluster itself.", "Give the clone its own directory: --dir DIR --port 0")
     if clone.cluster_id not in (None, cluster_id):
         raise Failure(
-            f"{cluster.path} is a clone of cluster {clone.cluster_id}, and the id of this source is {cluster_id}.",
-            "Name the same source, or give the new clone a folder of its own: --dir DIR --port 0",
+            f"{cluster.path} is a clone of cluster {clone.cluster_id}, but this source has the id {cluster_id}.",
+            "Specify the original source, or give the new clone its own directory: --dir DIR --port 0",
         )
     return clone._replace(cluster_id=cluster_id)
 
@@ -167,15 +167,15 @@ class _Run:
             has_start = (request.bounds.since_ms, request.bounds.from_offset) != (None, None)
             new_topics = {topic.name for topic in comparison.new if not has_start}
             newest = [part.key for part in ranges if part.topic in new_topics]
-            print_message(f"--max-size leaves out the {'oldest' if newest else 'newest'} of {describe_size(estimate)}.")
+            print_message(f"--max-size skips the {'oldest' if newest else 'newest'} of {describe_size(estimate)}.")
             ranges = plan.fit_ranges(ranges, request.max_bytes / estimate.bytes, newest)
             estimate = total(self._source.ranges.estimate(ranges).values())
         free_bytes = shutil.disk_usage(self._cluster.folders()[0].log_dirs[0]).free
         if estimate.bytes > free_bytes:
             raise Failure(
-                f"The disk of {self._cluster.path} has {format_size(free_bytes)} free:"
-                f" too little for {describe_size(estimate)}.",
-                "Choose less with --since, --last or --max-size, or another disk with --dir.",
+                f"The disk of {self._cluster.path} has only {format_size(free_bytes)} free, which is not enough for "
+                f"{describe_size(estimate)}.",
+                "Copy less with --since, --last or --max-size, or choose another disk with --dir.",
             )
         size, partitions = describe_size(estimate), count_of(len(ranges), "partition")
         print_message(f"To read from {self._source.name}: {size}, in {partitions}.")
@@ -233,8 +233,8 @@ class _Run:
             raise
         except (Failure, KeyboardInterrupt):
             print_message(
-                f"Stopped after {render.amount(copier.records.total(), copier.bytes.total())}. The same command"
-                f" continues from there; kcli cluster up{self._dir_option} starts with what is copied."
+                f"Stopped after {render.amount(copier.records.total(), copier.bytes.total())}. Run the same command "
+                f"to resume, or kcli cluster up{self._dir_option} to start with what has been copied."
             )
             raise
         self._bar.clear()
@@ -250,7 +250,10 @@ class _Run:
             render.from_offset(key, offset) for key in logs if (offset := self._local.open_transaction(key)) is not None
         ]
         if unfinished:
-            lines.append(f"Until a pull brings their markers, open transactions hold back {few_of(unfinished)}.")
+            lines.append(
+                f"Open transactions block read_committed consumers of {few_of(unfinished)} until a pull copies their "
+                "markers."
+            )
         for group, offsets in groups.items():
             lines += render.group_notes(group, offsets, logs)
         for line in lines:

@@ -45,8 +45,8 @@ def schema_copier(
         return None
     if registry is None and is_required:
         raise Setup(
-            f"--schemas: no schema registry is known for the cluster at {source.named}",
-            f"Name it: kcli context set NAME --schema-registry URL, or {URL}=URL in the file of --from-config.",
+            f"--schemas: no schema registry is configured for the cluster at {source.named}",
+            f"Configure one: kcli context set NAME --schema-registry URL, or {URL}=URL in the --from-config file.",
         )
     if registry is None:
         return None
@@ -139,7 +139,7 @@ class SchemaCopier:
             return
         self._unknown_counts[topic, part] += 1
         if self._unknown_counts[topic, part] == 1:
-            self._notice(f"A {part} in {topic} seems to name schema {schema_id}, which the registry does not have.")
+            self._notice(f"A {part} in {topic} appears to use schema {schema_id}, which is not in the registry.")
 
     def _fetch_subjects_of(self, schema_id: SchemaId, context: str, topic_subject: str) -> None:
         """Producers that name subjects after their records need them. Decoding does not, so a refusal does no harm."""

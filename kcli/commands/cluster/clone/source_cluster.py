@@ -39,7 +39,10 @@ def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) ->
     of_groups = sorted({topic for group in request.groups for topic, _ in groups[group]})
     requested = request.topics or [topic.name for topic in admin.describe_topics(of_groups)]  # some may be deleted
     if internal := INTERNAL_TOPICS.intersection(requested):
-        raise Failure(f"{min(internal)} is internal to each cluster.", "To copy the offsets of a group: --group NAME")
+        raise Failure(
+            f"{min(internal)} is an internal topic and cannot be cloned.",
+            "To copy the offsets of a group: --group NAME",
+        )
     ranges.partitions(requested)
     for group in request.groups:
         if not any(topic in requested for topic, _ in groups[group]):
@@ -73,7 +76,9 @@ def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:
 def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Collection[TopicPartition]) -> Failure:
     if offsets and topics:
         own_topics = few_of(sorted({topic for topic, _ in offsets}))
-        return Failure(f"Group {group} has no committed offsets in {few_of(topics)}.", f"It has some in {own_topics}.")
+        return Failure(
+            f"Group {group} has no committed offsets in {few_of(topics)}.", f"It has offsets in {own_topics}."
+        )
     others = [listing.id for listing in admin.list_groups({}) if listing.id != group]
     return Failure(f"Group {group} has no committed offsets at the source.", did_you_mean(group, others))
 
@@ -90,11 +95,11 @@ def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], 
             try:
                 server_files.check_topic_configs({name: value})
             except Failure:  # other implementations of Kafka have further values
-                notice(f"The setting {name}={value} of {resource.name} is left out: it is not valid here.")
+                notice(f"Skipped the config {name}={value} of {resource.name}: it is not valid here.")
                 del settings[resource.name][name]
     if refused:
         reason = next(iter(refused.values())).message
-        notice(f"The settings of {few_of(refused)} cannot be read, so the defaults apply here: {reason}")
+        notice(f"Cannot read the configs of {few_of(refused)}, so the clone uses the defaults: {reason}")
     return settings
 
 

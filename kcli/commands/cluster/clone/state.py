@@ -24,7 +24,9 @@ def load(cluster: LocalCluster) -> Clone | None:
         return None
     data = documents.load(path, "clone", quick_check=_is_newer)
     if _is_newer(data):
-        raise Failure(f"{path} has version {data['version']}: a newer kcli has written it.", "Use that one.")
+        raise Failure(
+            f"{path} has version {data['version']}: it was written by a newer kcli.", "Use that version of kcli."
+        )
     source = data["source"]
     topics = {
         name: ClonedTopic(

@@ -102,8 +102,8 @@ def check_metadata_version(output: str, level: int, program: str) -> None:
     match = re.search(r"metadata\.version=(\d+)", output)
     if match and int(match[1]) < level:
         raise Failure(
-            f"The cluster's metadata.version has the level {level}, and {program} supports {match[1]} at most.",
-            "After 'upgrade --finalize' the cluster cannot go back to an older version.",
+            f"The cluster's metadata.version is at level {level}, but {program} only supports up to {match[1]}.",
+            "After 'upgrade --finalize', the cluster cannot be downgraded.",
         )
 
 
@@ -114,8 +114,9 @@ def check_no_downgrade(changes: Mapping[str, HostChange]) -> None:
         if new and new < old:
             new_version, old_version = (".".join(map(str, version)) for version in (new, old))
             raise Failure(
-                f"{name} runs version {old_version}, and would get {new_version}: somebody has upgraded the cluster.",
-                f"Use version {old_version} here, too. To go back to {new_version} on purpose:",
+                f"{name} runs version {old_version}, and would be downgraded to {new_version}: someone has upgraded "
+                "the cluster.",
+                f"Use version {old_version} on this machine. To roll back to {new_version} deliberately:",
                 command=("hosts", "upgrade", "--rolling", "--to", new_version),
             )
 

@@ -33,7 +33,7 @@ def check_host(cluster: HostsCluster, host: Host, state: HostState) -> HostFindi
     """The problems that one host can find by itself."""
     problems, notes = [], []
     if not state.writable:
-        problems.append(f"{state.user} may not write to {cluster.directory}: create it, and give it to {state.user}")
+        problems.append(f"{state.user} cannot write to {cluster.directory}: create it, and make {state.user} its owner")
     problems += _server_problems(cluster, state)
     if not state.programs and state.free_bytes < PROGRAM_BYTES:
         problems.append(too_little_space(cluster, state))
@@ -42,15 +42,17 @@ def check_host(cluster: HostsCluster, host: Host, state: HostState) -> HostFindi
         if directory.free_bytes < LOW_SPACE_BYTES:
             notes.append(f"{path} has {format_size(directory.free_bytes)} left")
     if state.servers and not state.has_keeper:
-        notes.append(f"the process that restarts failed nodes does not run: kcli hosts restart {host.name}")
+        notes.append(f"the process that restarts failed nodes is not running: kcli hosts restart {host.name}")
     problems += [f"it cannot resolve the name {name}" for name, addresses in state.names.items() if not addresses]
     problems += _changed_voters(cluster, host, state)
     unit = state.files.get(host_files.UNIT_PATH)
     own_units = [f"{home}/{host_files.KEEPER}" for home in (cluster.directory.rstrip("/"), state.former_home) if home]
     if unit is not None and not any(path in unit for path in own_units):
-        problems.append(f"{host_files.UNIT_PATH} belongs to another cluster: a host can have one")
+        problems.append(f"{host_files.UNIT_PATH} belongs to another cluster, and a host can have only one")
     for path in sorted(state.servers.keys() - {member.properties for member in host.members}):
-        problems.append(f"a node runs from {path}, which is not in the description: add it, or drain and stop it first")
+        problems.append(
+            f"a node is running from {path}, which is not in the inventory: add it, or drain and stop it first"
+        )
     return HostFindings(tuple(problems), tuple(notes))
 
 
@@ -65,12 +67,12 @@ def too_little_space(cluster: HostsCluster, state: HostState) -> str:
 def _server_problems(cluster: HostsCluster, state: HostState) -> list[str]:
     """Why a host cannot run the server of its cluster."""
     if cluster.user and cluster.user != state.user and not state.root:
-        return [f"ssh logs in as {state.user}, and only root can run nodes as {cluster.user}"]
+        return [f"the SSH user is {state.user}, but only root can run nodes as {cluster.user}"]
     if not state.has_user:
         return [f"there is no user {cluster.user}. Create it: kcli hosts run 'useradd --system {cluster.user}'"]
     if cluster.server != KAFKA:
         is_supported = packages.parse_platform(state.platform) is not None
-        return [] if is_supported else [f"there are no packages for {state.platform}: hosts run Linux and CPython"]
+        return [] if is_supported else [f"there are no packages for {state.platform}: hosts need Linux and CPython"]
     problems = []
     if not state.java and "JAVA_HOME" not in cluster.environment:
         problems.append("there is no java: install it, or set its path: environment: {JAVA_HOME: /opt/java}")
@@ -88,8 +90,8 @@ def _changed_voters(cluster: HostsCluster, host: Host, state: HostState) -> list
         return []
     before = present.get(VOTERS, "those of the metadata log")
     return [
-        f"its controllers would change from {before} to {first.settings[VOTERS]}. To allow that, write 'quorum: "
-        "dynamic' into the description: it raises kraft.version to 1, which cannot be undone"
+        f"its controllers would change from {before} to {first.settings[VOTERS]}. To allow that, set 'quorum: "
+        "dynamic' in the inventory: it raises kraft.version to 1, which cannot be undone"
     ]
 
 
@@ -146,7 +148,7 @@ def occupied_ports(refused: Sequence[tuple[int, bool]], *, has_servers: bool) ->
     has_servers  whether nodes run on the host: they may use the ports
     """
     return [
-        f"no permission to listen at port {port}" if forbidden else f"port {port} is used by another program"
+        f"no permission to listen on port {port}" if forbidden else f"port {port} is used by another program"
         for port, forbidden in refused
         if forbidden or not has_servers
     ]
@@ -167,7 +169,7 @@ def unreachable(
         if "error" in result:
             problems[f"it cannot connect to {port.address}:{port.port}: {result['error']}"] = None
         elif result["greeting"] and result["greeting"] != port.host:
-            problems[f"the name {port.address} leads to {result['greeting']}"] = None
+            problems[f"the name {port.address} resolves to {result['greeting']}"] = None
     return [*problems]
 
 
@@ -187,7 +189,9 @@ def check_dynamic(cluster: HostsCluster, states: Mapping[str, HostState]) -> Non
     for host in cluster.hosts:
         if VOTERS in parse_to_dict(states[host.name].files.get(host.members[0].properties) or ""):
             raise Failure(
-                "The controllers can only change while the cluster runs.", "First:", command=("hosts", "start")
+                "The controllers can only be changed while the cluster is running.",
+                "First:",
+                command=("hosts", "start"),
             )
 
 

@@ -34,7 +34,7 @@ def _unusable(cluster: HostsCluster, node: int, path: str, directory: DataDirect
     if directory.holds == "file":
         return [f"{path} is a file"]
     if directory.holds == "files":
-        return [f"{path} contains files, but no meta.properties: kcli does not touch it"]
+        return [f"{path} contains files but no meta.properties, so kcli will not use it"]
     if directory.holds != "node" and formatted:
         return [_not_mounted(cluster, path)]
     problems, meta = [], directory.meta or {}
@@ -54,7 +54,7 @@ def _unusable(cluster: HostsCluster, node: int, path: str, directory: DataDirect
 
 def _not_mounted(cluster: HostsCluster, path: str) -> str:
     return (
-        f"{path} has been formatted, and is empty now: is its disk mounted? If its data is lost for good, remove its "
+        f"{path} was formatted, but is now empty: is its disk mounted? If its data is permanently lost, remove its "
         f"line from {cluster.path(FORMATTED)}"
     )
 
@@ -70,8 +70,8 @@ def _dropped(cluster: HostsCluster, host: Host, path: str, directory: DataDirect
     else:
         return []
     return [
-        f"{path} holds {data} of node {(directory.meta or {}).get('node.id')}, and the description does not name it: "
-        "the cluster would lose them. See docs/guides/hosts.md, 'Move data to another disk'"
+        f"{path} holds {data} of node {(directory.meta or {}).get('node.id')}, but is not in the inventory: the "
+        "cluster would lose that data. See docs/guides/hosts.md, 'Move data to another disk'"
     ]
 
 
@@ -81,4 +81,4 @@ def _misplaced_metadata_log(controller: HostNode, state: HostState) -> list[str]
     logs = [path for path in others if state.directories[path].metadata]
     if not logs or state.directories[first].metadata:
         return []
-    return [f"the metadata log of the controller is in {logs[0]}: name that directory first"]
+    return [f"the metadata log of the controller is in {logs[0]}: list that directory first"]

@@ -29,7 +29,7 @@ def new_description(names: Sequence[str], cluster_id: str, cores: int = 1) -> st
     cores  brokers on each host
     """
     if repeated := [name for name in dict.fromkeys(names) if names.count(name) > 1]:
-        raise Failure(f"{few_of(repeated)}: named twice.", "For several brokers on each host: --cores N")
+        raise Failure(f"{few_of(repeated)}: listed twice.", "For several brokers on each host: --cores N")
     if not 1 <= cores <= MAX_BROKERS:
         raise Failure(f"--cores {cores}: a host has 1 to {MAX_BROKERS} brokers.")
     controllers = node_settings.MAX_CONTROLLERS if len(names) >= node_settings.MAX_CONTROLLERS else 1
@@ -38,11 +38,11 @@ def new_description(names: Sequence[str], cluster_id: str, cores: int = 1) -> st
         "# A Kafka cluster. kcli hosts check; kcli hosts up",
         "version: 1",
         f"cluster_id: {cluster_id}",
-        f"directory: {DIRECTORY}  # on each host: program, settings, logs, data",
+        f"directory: {DIRECTORY}  # on each host: program, configs, logs, data",
         f"port: {PORT}" + f"  # of a host's first broker; plus {PORT_STEP} for each further one" * (cores > 1),
         f"controller_port: {CONTROLLER_PORT}",
-        "quorum: dynamic  # the controllers can change, so that a lost one can be replaced",
-        "settings: {}  # of all nodes, as in server.properties: {num.partitions: 3}",
+        "quorum: dynamic  # controllers can be added and removed, so a failed one can be replaced",
+        "settings: {}  # broker configs of all nodes: {num.partitions: 3}",
         "hosts:  # each may have: rack, address, ssh, directories, settings",
     ]
     for index, name in enumerate(names):
@@ -110,7 +110,8 @@ def _cluster(document: Mapping[str, Any]) -> HostsCluster:
     if server == KAFKA and not (program and (program.startswith("/") or is_archive(program))):
         raise Failure(
             "server: kafka needs a program: the path of Apache Kafka.",
-            "Its folder on each host, e.g. program: /opt/kafka_2.13-4.4.0; or an archive here: kafka_2.13-4.4.0.tgz",
+            "Set it to a directory on each host, such as program: /opt/kafka_2.13-4.4.0, or to a local archive: "
+            "kafka_2.13-4.4.0.tgz",
         )
     return HostsCluster(
         id=document["cluster_id"],
@@ -146,11 +147,11 @@ def _nodes(name: str, host: Mapping[str, Any], port: int, controller_port: int) 
         nodes.append(LocalNode(node_id, roles, own_port, own_controller_port, address))
         if own_port == controller_port and has_controller:
             raise Failure(
-                f"{name}: port {own_port} would be a broker's and the controller's.", "Change controller_port."
+                f"{name}: port {own_port} would be used by both a broker and the controller.", "Change controller_port."
             )
         if own_port is not None and own_port > node_settings.LAST_PORT:
             raise Failure(
-                f"{name}: port {own_port} of its last broker is above the highest one, {node_settings.LAST_PORT}."
+                f"{name}: port {own_port} of its last broker is above the maximum, {node_settings.LAST_PORT}."
             )
         roles = (node_settings.BROKER,)
     return nodes
@@ -206,7 +207,7 @@ def choose_hosts(cluster: HostsCluster, names: Sequence[str]) -> tuple[Host, ...
     host_names = {host.name for host in cluster.hosts}
     if unknown := [name for name in names if name not in host_names]:
         raise Failure(
-            f"The description has no host {unknown[0]}: it has {few_of([host.name for host in cluster.hosts])}."
+            f"The inventory has no host {unknown[0]}: it has {few_of([host.name for host in cluster.hosts])}."
         )
     return tuple(host for host in cluster.hosts if not names or host.name in names)
 
@@ -216,14 +217,14 @@ def check_stop(cluster: HostsCluster, stopping: Collection[str], running: Collec
     stopping = {name for name in stopping if name in running}
     if len(stopping) > 1:
         raise Failure(
-            f"{few_of(sorted(stopping))}: either one host can be stopped, or all.",
-            "Stop one, and the next one when it is back; or all: kcli hosts stop",
+            f"{few_of(sorted(stopping))}: you can stop either one host or all of them.",
+            "Stop one at a time, and wait until it is back; or stop all: kcli hosts stop",
         )
     left = {host.name for host in cluster.voters} & {*running} - stopping
     if stopping & {host.name for host in cluster.voters} and len(left) * 2 <= len(cluster.voters):
         raise Failure(
-            f"Without {few_of(sorted(stopping))} {len(left)} of {len(cluster.voters)} controllers would be left: "
-            "no majority.",
+            f"Without {few_of(sorted(stopping))}, only {len(left)} of {len(cluster.voters)} controllers would be "
+            "left, which is not a majority.",
             "Start the others first; or stop all: kcli hosts stop",
         )
 
@@ -232,6 +233,6 @@ def check_rolling_restart(cluster: HostsCluster, names: Collection[str]) -> None
     """Check that a majority of the controllers is left while each of these hosts restarts. Raises Failure."""
     if len(cluster.voters) < node_settings.MAX_CONTROLLERS and any(host.name in names for host in cluster.voters):
         raise Failure(
-            f"The cluster has {count_of(len(cluster.voters), 'controller')}: without one there is no majority.",
+            f"The cluster has {count_of(len(cluster.voters), 'controller')}, so stopping one would lose the majority.",
             "A rolling restart needs three. kcli hosts restart stops all nodes, and starts them again.",
         )

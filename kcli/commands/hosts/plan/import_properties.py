@@ -22,20 +22,21 @@ These nodes need ZooKeeper, which is supported up to Apache Kafka 3.9. There are
    - add three controllers as separate nodes, with ids that no broker has; format them with the id of the cluster;
      set zookeeper.metadata.migration.enable=true and the addresses of the controllers on them and on all brokers
    - when the log of the controllers reports that the migration is complete, restart each broker with
-     process.roles=broker and node.id instead of broker.id and zookeeper.*; then remove the migration settings from the
+     process.roles=broker and node.id instead of broker.id and zookeeper.*; then remove the migration configs from the
      controllers
    - import the files again, with those of the controllers: that describes the migrated cluster
-2. Create a new cluster with this description, on other hosts or in other directories. MirrorMaker 2 copies topics."""
+2. Create a new cluster from this inventory, on other hosts or in other directories. MirrorMaker 2 copies topics."""
 
 NEW_ID = (
-    "cluster_id is a new one, for a new cluster like this. For the existing cluster, add --cluster-id ID, which kcli "
-    "cluster cluster-id --bootstrap-server {} prints; stop its nodes in the present way; then kcli hosts up."
+    "cluster_id is newly generated, for a new cluster with the same layout. To adopt the existing cluster, add "
+    "--cluster-id ID, which kcli cluster cluster-id --bootstrap-server {} prints. Then stop its nodes as usual, and "
+    "run kcli hosts up."
 )
 
 
 APACHE_KAFKA = (
-    "kcli hosts up will run kcli's own server on the data of these nodes. To keep Apache Kafka's server, write into "
-    "the description: server: kafka, and program: its folder on each host."
+    "kcli hosts up will run kcli's own server on the data of these nodes. To keep Apache Kafka, set server: kafka in "
+    "the inventory, and set program to its directory on each host."
 )
 
 
@@ -72,7 +73,7 @@ def describe_nodes(
     needs_zookeeper = any("process.roles" not in values for values in settings.values())
     if needs_zookeeper:  # settings for ZooKeeper, and others that were removed since
         removed = sorted({name for node in nodes for name in node.settings if not is_known(name)})
-        notes += [f"Left out, since nodes no longer have these settings: {', '.join(removed)}"] if removed else []
+        notes += [f"Omitted these configs, which no longer exist: {', '.join(removed)}"] if removed else []
         nodes = [
             node._replace(settings={name: value for name, value in node.settings.items() if name not in removed})
             for node in nodes
@@ -116,7 +117,7 @@ def _check_ids(nodes: Sequence[_Node]) -> None:
     for node in nodes:
         other = by_id.setdefault(node.id, node)
         if other is not node:
-            raise Failure(f"{other.path} and {node.path} are both for node {node.id}.", "Each node has its own file.")
+            raise Failure(f"{other.path} and {node.path} are both for node {node.id}.", "Specify one file per node.")
 
 
 def _repeated(file: File) -> list[str]:
@@ -135,7 +136,7 @@ def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
     if not (node_id.isascii() and node_id.isdigit()):
         raise Failure(
             f"{file.path} has no node.id or broker.id{f', but {node_id}' if node_id else ''}.",
-            "If the node has chosen its id itself, it is in meta.properties in its log.dirs: write it into the file.",
+            "If the id was generated, copy it into the file from meta.properties in the node's log.dirs.",
         )
     if settings.get("metadata.log.dir", "") not in ("", settings.get("log.dirs", "").partition(",")[0]):
         raise Failure(
@@ -181,8 +182,8 @@ def _for_clients(
     chosen = next((name for name in names if name != between_brokers), names[0])
     if others := [f"{name} ({listeners[name][1]})" for name in names if name != chosen]:
         notes.append(
-            f"{path}: its nodes will have one listener for clients and brokers, {chosen} ({listeners[chosen][1]}), and "
-            f"no more {', '.join(others)}."
+            f"{path}: its nodes will use one listener for clients and brokers, {chosen} ({listeners[chosen][1]}), and "
+            f"drop {', '.join(others)}."
         )
     return chosen
 
@@ -203,7 +204,8 @@ def _listeners(path: str, settings: Mapping[str, str]) -> dict[str, tuple[str, i
     if secured := [name for name in listeners if protocols.get(name, name) not in (PLAINTEXT, "CONTROLLER")]:
         raise Failure(
             f"{path}: its listener {secured[0]} requires TLS or authentication, which kcli hosts does not set up.",
-            "A cluster from a description accepts every client that can connect to it. See docs/guides/security.md",
+            "A cluster deployed from an inventory accepts every client that can connect to it. See "
+            "docs/guides/security.md",
         )
     return {name: (advertised.get(name, address)[0], address[1]) for name, address in listeners.items()}
 
@@ -217,9 +219,7 @@ def _host(path: str, settings: Mapping[str, str], listeners: Mapping[str, tuple[
     for name in names:
         if name not in UNUSABLE_NAMES:
             return name
-    raise Failure(
-        f"{path} does not say which host it is for.", "Add the host:", command=("hosts", "import", f"h1={path}")
-    )
+    raise Failure(f"{path} does not specify its host.", "Add the host:", command=("hosts", "import", f"h1={path}"))
 
 
 def _hosts(nodes: Sequence[_Node], common: Mapping[str, str], *, needs_zookeeper: bool) -> dict[str, Any]:
@@ -233,7 +233,7 @@ def _hosts(nodes: Sequence[_Node], common: Mapping[str, str], *, needs_zookeeper
         if sum(node_settings.CONTROLLER in node.roles for node in own_nodes) > 1:
             raise Failure(
                 f"{name} has more than one controller: {few_of([node.path for node in own_nodes])}",
-                "A host can have one. For a cluster on one machine: kcli cluster up --brokers 3",
+                "A host can have only one. For a cluster on one machine: kcli cluster up --brokers 3",
             )
         first, *more = sorted(own_nodes, key=lambda node: (node_settings.CONTROLLER not in node.roles, node.id))
         becomes_controller = needs_zookeeper and len(hosts) < controllers
@@ -283,7 +283,7 @@ def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_
 
 def format_description(document: Mapping[str, Any], flow: Callable[[Any], str]) -> str:
     """The description as YAML, for editing. `flow` writes a value on one line."""
-    lines = ["# A Kafka cluster, from the settings of its nodes. kcli hosts check; kcli hosts up"]
+    lines = ["# A Kafka cluster, imported from the configs of its nodes. kcli hosts check; kcli hosts up"]
     lines += [f"{name}: {flow(value)}" for name, value in document.items() if name != "hosts"]
     lines += ["hosts:", *(f"  {description.yaml_name(name)}: {flow(host)}" for name, host in document["hosts"].items())]
     return "\n".join(lines) + "\n"

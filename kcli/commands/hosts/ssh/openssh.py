@@ -103,11 +103,11 @@ class Process:
 
     def _failure(self) -> SshFailure:
         """The message of ssh, and what to do."""
-        default_advice = f"Try it by hand: ssh {self.host}"
+        default_advice = f"Try it manually: ssh {self.host}"
         if self._timed_out_s is not None:
-            return SshFailure(f"no answer by ssh within {self._timed_out_s:.0f} s", default_advice)
+            return SshFailure(f"no response over SSH within {self._timed_out_s:.0f} s", default_advice)
         lines = [line.strip() for line in self.errors().splitlines() if line.strip()]
-        message, advice = (lines[-1] if lines else "ssh has ended"), default_advice
+        message, advice = (lines[-1] if lines else "the SSH connection was closed"), default_advice
         for text, text_advice in reversed(ADVICE.items()):
             if matching := next((line for line in lines if text in line), None):
                 message, advice = matching, text_advice

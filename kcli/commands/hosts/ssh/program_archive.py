@@ -85,7 +85,7 @@ def open_archive(path: str) -> Archive:
     except OSError as error:
         raise Failure(f"Unable to read {path}: {error.strerror or error}.") from error
     except (tarfile.TarError, StopIteration, EOFError, zlib.error) as error:
-        raise Failure(f"{path} is no archive of Apache Kafka: {error}") from error
+        raise Failure(f"{path} is not an Apache Kafka archive: {error}") from error
     return Archive(first.name.removeprefix("./").partition("/")[0], path)
 
 
@@ -126,7 +126,8 @@ def _download(packages: Sequence[metadata.Distribution], platform: str, folder: 
         reason = next((line for line in lines if line.startswith("ERROR:")), lines[-1] if lines else "no message")
         raise Failure(
             f"pip finds no packages for {platform}: {reason.removeprefix('ERROR: ')}",
-            "This machine needs pip and a package index; or run kcli hosts on a machine like the hosts.",
+            "This machine needs pip and a package index. Alternatively, run kcli hosts on a machine with the same "
+            "platform as the hosts.",
         )
     for name in os.listdir(folder):
         if name.endswith(".whl"):

@@ -127,4 +127,4 @@ class Session:
         if code == NO_PYTHON:
             return Failure("there is no Python 3.11 or newer", "Install one, e.g. apt-get install python3.")
         errors = self._ssh.errors().strip().splitlines()
-        return Failure(f"the agent of kcli there ended with {code}: {errors[-1] if errors else 'it printed nothing'}")
+        return Failure(f"kcli's agent on the host exited with {code}: {errors[-1] if errors else 'it printed nothing'}")

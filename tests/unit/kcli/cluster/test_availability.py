@@ -53,10 +53,10 @@ def test_bars_or_blanks_separate_the_sides_of_a_partition(words: list[str], side
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ("0,1", "A partition has two sides or more."),
-        ("0 |", "A partition has two sides or more."),
+        ("0,1", "A network partition needs at least two sides."),
+        ("0 |", "A network partition needs at least two sides."),
         ("0,1 1", "Node 1 is on two sides."),
-        ("0 a", "'a' is no node."),
+        ("0 a", "'a' is not a node id."),
         ("0 4", "The cluster has no node 4: it has 0, 1, 2, 3."),
     ],
 )

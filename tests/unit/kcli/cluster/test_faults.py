@@ -42,11 +42,11 @@ def test_each_error_can_be_given_by_its_name_in_librdkafka() -> None:
 @pytest.mark.parametrize(
     ("request_name", "options", "lines"),
     [
-        ("Prodcue", {"delay": 1}, "There is no request 'Prodcue'. Did you mean Produce?"),
-        ("BrokerHeartbeat", {"delay": 1}, "Only nodes send BrokerHeartbeat requests"),
+        ("Prodcue", {"delay": 1}, "Unknown request 'Prodcue'. Did you mean Produce?"),
+        ("BrokerHeartbeat", {"delay": 1}, "BrokerHeartbeat requests are only sent between nodes"),
         ("Produce", {"error": "NOT_ENOUGH_REPLICA"}, "Did you mean NOT_ENOUGH_REPLICAS?"),
-        ("Produce", {"error": True}, "There is no error 'True'."),
-        ("Produce", {"error": "NONE"}, "There is no error 'NONE'."),
+        ("Produce", {"error": True}, "Unknown error 'True'."),
+        ("Produce", {"error": "NONE"}, "Unknown error 'NONE'."),
         (
             "Fetch",
             {"group": "g", "delay": 1},
@@ -54,35 +54,39 @@ def test_each_error_can_be_given_by_its_name_in_librdkafka() -> None:
         ),
         ("Metadata", {"partition": 0, "delay": 1}, "Metadata requests have no partition."),
         ("Produce", {"topic": "", "delay": 1}, "The topic is empty."),
-        ("Produce", {"partition": "0", "delay": 1}, "The partition must be a whole number"),
+        ("Produce", {"partition": "0", "delay": 1}, "The partition must be an integer"),
         ("Produce", {"node": 4, "delay": 1}, "The cluster has no broker 4"),
-        ("Fetch", {"client_id": "broker-1-fetcher-0", "delay": 1}, "belongs to the cluster itself"),
+        ("Fetch", {"client_id": "broker-1-fetcher-0", "delay": 1}, "is reserved for the cluster's own requests"),
         ("Produce", {}, "The fault has no effect."),
-        ("Produce", {"after_work": True, "delay": 1}, "Only an error can come after the work."),
+        ("Produce", {"after_work": True, "delay": 1}, "The after-work option requires an error."),
         (
             "Produce",
             {"error": 6, "lose_response": True},
-            "only one of an error, a closed connection and a lost response",
+            "only one of these effects: an error, a closed connection, a lost response",
         ),
-        ("Produce", {"throttle": 1, "lose_response": True}, "A throttle time needs a response"),
+        ("Produce", {"throttle": 1, "lose_response": True}, "A throttle time requires a response"),
         ("SaslHandshake", {"throttle": 1}, "The response to SaslHandshake has no throttle time."),
-        ("Produce", {"delay": float("nan")}, "The delay must be from 0.001 to 3600 seconds, not nan."),
-        ("Produce", {"delay": "2s"}, "The delay must be from 0.001 to 3600 seconds, not '2s'."),
-        ("Produce", {"delay": 1, "times": 0}, "The number of times must be a whole number from 1 to 1000000, not 0."),
+        ("Produce", {"delay": float("nan")}, "The delay must be between 0.001 and 3600 seconds, not nan."),
+        ("Produce", {"delay": "2s"}, "The delay must be between 0.001 and 3600 seconds, not '2s'."),
+        ("Produce", {"delay": 1, "times": 0}, "The number of times must be an integer from 1 to 1000000, not 0."),
         ("Produce", {"delay": 1, "probability": 10}, "Write 10% as 0.1."),
-        ("Produce", {"delay": 1, "seed": 7}, "A seed needs a probability"),
+        ("Produce", {"delay": 1, "seed": 7}, "A seed requires a probability"),
         ("Produce", {"random": True, "delay": 1}, "Random faults choose their own effects."),
         (
             "Produce",
             {"corrupt": True},
-            "Produce requests cannot get this: corrupt batch. These can: Fetch, ShareFetch.",
+            "This effect does not apply to Produce requests: corrupt batch. It applies to: Fetch, ShareFetch.",
         ),
         ("Fetch", {"corrupt": True, "truncate": True}, "can only be combined with a delay"),
         ((), {"stale": True, "group": "g"}, "Metadata requests have no group."),
-        ("Produce", {"for_real": True, "delay": 1}, "Only an error can be for real."),
-        ("Produce", {"for_real": True, "error": "NOT_ENOUGH_REPLICAS"}, "NOT_ENOUGH_REPLICAS cannot be for real."),
-        ("Produce", {"for_real": True, "error": "UNKNOWN_MEMBER_ID"}, "Produce requests cannot get this"),
-        ("EndTxn", {"for_real": True, "error": "PRODUCER_FENCED", "after_work": True}, "the work would fail, too"),
+        ("Produce", {"for_real": True, "delay": 1}, "The for-real option requires an error."),
+        ("Produce", {"for_real": True, "error": "NOT_ENOUGH_REPLICAS"}, "does not support NOT_ENOUGH_REPLICAS."),
+        ("Produce", {"for_real": True, "error": "UNKNOWN_MEMBER_ID"}, "does not apply to Produce requests"),
+        (
+            "EndTxn",
+            {"for_real": True, "error": "PRODUCER_FENCED", "after_work": True},
+            "processing the request would fail",
+        ),
         ("CreateTopics", {"random": True}, "There are no random faults for CreateTopics requests."),
     ],
 )
@@ -94,12 +98,12 @@ def test_a_rule_that_cannot_work_is_refused(cluster, request_name, options, line
 
 
 def test_a_mistyped_argument_is_a_type_error(cluster) -> None:
-    with pytest.raises(TypeError, match=r"There is no argument 'lost_response'\. Did you mean lose_response"):
+    with pytest.raises(TypeError, match=r"Unknown argument 'lost_response'\. Did you mean lose_response"):
         faults.Fault(cluster, "Produce", lost_response=True)
 
 
 def test_a_block_whose_fault_never_fires_fails_unless_it_has_failed_itself(cluster) -> None:
-    message = "The fault has never fired: lost response for Produce, topic orders (once)."
+    message = "The fault never fired: lost response for Produce, topic orders (once)."
     with (
         pytest.raises(AssertionError, match=re.escape(message)),
         faults.Fault(cluster, "Produce", topic="orders", lose_response=True, times=1),
@@ -124,7 +128,7 @@ def test_ids_are_not_used_again_and_removing_one_rule_keeps_the_others(cluster) 
 def test_damaged_rules_are_reported_and_can_be_cleared(cluster, tmp_path) -> None:
     faults.Fault(cluster, "Produce", delay=1)
     (tmp_path / "faults" / "rules.json").write_text("{")
-    with pytest.raises(Failure, match=r"rules\.json is damaged"):
+    with pytest.raises(Failure, match=r"rules\.json is corrupt"):
         faults.list_rules(cluster)
     assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []
 
@@ -190,7 +194,7 @@ def test_the_rules_of_the_former_release_load_and_are_stored_without_fields_that
 )
 def test_a_rule_with_an_impossible_value_is_reported_as_damage_and_can_be_cleared(cluster, tmp_path, change) -> None:
     store(tmp_path, STORED_RULE | change)
-    with pytest.raises(Failure, match="is damaged"):
+    with pytest.raises(Failure, match="is corrupt"):
         faults.list_rules(cluster)
     assert faults.remove_rules(cluster) == faults.list_rules(cluster) == []
 
@@ -200,8 +204,8 @@ def test_an_error_that_reports_a_state_gets_a_notice_unless_it_is_true(cluster) 
         return untrue_error_notice(faults.Fault(cluster, "Heartbeat", **options).rule, "--for-real")
 
     assert notice(error="UNKNOWN_MEMBER_ID") == (
-        "Fault 1 only sends UNKNOWN_MEMBER_ID, and the state stays: the member stays in its group."
-        " To cause that state, too, add --for-real."
+        "Fault 1 only returns UNKNOWN_MEMBER_ID without causing its condition: the member stays in its group."
+        " To cause the condition as well, add --for-real."
     )
     assert notice(error="UNKNOWN_MEMBER_ID", for_real=True) is notice(error="REQUEST_TIMED_OUT") is None
 

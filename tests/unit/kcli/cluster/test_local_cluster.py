@@ -105,7 +105,7 @@ def start(folder: NodeFolder, monkeypatch: pytest.MonkeyPatch) -> str:
     """Start a node with a process that only prints its settings; returns log.dirs afterwards."""
     command = [sys.executable, "-c", f"print(open({folder.settings!r}).read())"]
     monkeypatch.setattr(servers, "server_command", lambda config: command)
-    with pytest.raises(Failure, match="ended while it started"):
+    with pytest.raises(Failure, match="ended during startup"):
         folder.wait_ready(folder.start(), lambda: None)
     return folder.load_settings()["log.dirs"]
 
@@ -185,7 +185,7 @@ def test_a_node_in_another_container_is_recognized_by_its_lock(tmp_path: Path, m
     assert folder.state() == NodeState("crashed")
     lock = OsDisk().lock(f"{folder.data}/.lock")
     assert folder.state() == NodeState("running")
-    with pytest.raises(Failure, match="Node 0 runs, but kcli cluster has not started it here"):
+    with pytest.raises(Failure, match="Node 0 is running, but was not started here by kcli cluster"):
         folder.kill()
     lock.release()
     assert folder.state() == NodeState("crashed")
@@ -194,9 +194,9 @@ def test_a_node_in_another_container_is_recognized_by_its_lock(tmp_path: Path, m
 def test_a_server_that_was_started_otherwise_is_named_and_not_stopped(tmp_path: Path) -> None:
     folder = node_folder(LocalCluster(str(tmp_path / "a")))
     lock = OsDisk().lock(f"{folder.data}/.lock")
-    with pytest.raises(Failure, match=r"^Node 0 runs, but kcli cluster has not started it here") as failed:
+    with pytest.raises(Failure, match=r"^Node 0 is running, but was not started here by kcli cluster") as failed:
         folder.request_stop()
-    assert failed.value.advice == f"Stop it where it was started, as in its container, or with: kill {os.getpid()}"
+    assert failed.value.advice == f"Stop it where it was started, such as in its container, or with: kill {os.getpid()}"
     lock.release()
 
 

@@ -77,11 +77,11 @@ def test_a_copy_must_not_use_external_directories_of_the_original(tmp_path: Path
     with pytest.raises(Failure) as refused:
         copy.prepare_data()
     assert refused.value.message == (
-        f"{large} belongs to the cluster in {tmp_path}/a, of which this one is a copy: both would write to the same"
-        " records."
+        f"{large} belongs to the cluster in {tmp_path}/a, from which this one was copied: both would write to the "
+        "same logs."
     )
     assert refused.value.advice == (
-        f"Copy that directory, too, and name the copy in {tmp_path}/b/node-0/server.properties."
+        f"Copy that directory as well, and set the new path in {tmp_path}/b/node-0/server.properties."
     )
     first.prepare_data()
     shutil.copytree(large, tmp_path / "copied")
@@ -97,7 +97,7 @@ def test_a_copy_must_not_use_linked_directories_of_the_original(tmp_path: Path) 
     os.symlink(tmp_path / "large", folder.data)
     folder.prepare_data()
     shutil.copytree(tmp_path / "a", tmp_path / "b", symlinks=True)
-    with pytest.raises(Failure, match=f"^{tmp_path}/large belongs to the cluster in {tmp_path}/a, of which"):
+    with pytest.raises(Failure, match=f"^{tmp_path}/large belongs to the cluster in {tmp_path}/a, from which"):
         node_in(tmp_path / "b").prepare_data()
     folder.prepare_data()
 
@@ -157,7 +157,7 @@ def test_the_directory_of_a_disk_that_is_not_mounted_is_not_formatted(tmp_path: 
         f"{tmp_path}/disk is not formatted, and a log directory that node 0 had is missing. Is its disk mounted?"
     )
     assert refused.value.advice == (
-        "If its records are lost for good: kcli storage format --ignore-formatted"
+        "If its records are permanently lost: kcli storage format --ignore-formatted"
         f" -t {CLUSTER} -c {folder.path}/server.properties"
     )
     assert os.listdir(tmp_path / "disk") == []

@@ -49,13 +49,13 @@ def test_with_port_0_a_running_cluster_keeps_its_ports(cluster: LocalCluster) ->
     membership.change_addresses(cluster, NodeAddresses(port=0))
     assert membership.start_on_free_ports(cluster) == set()
     assert local.read_node(folder) == before
-    with pytest.raises(Failure, match=r"^Node 0 is running, and addresses can only change"):
+    with pytest.raises(Failure, match=r"^Node 0 is running, but addresses can only be changed"):
         membership.change_addresses(cluster, NodeAddresses(port=0, host="127.0.0.1"))
 
 
 def test_the_advertised_name_must_resolve_if_there_are_several_brokers(cluster: LocalCluster) -> None:
     membership.change_addresses(cluster, NodeAddresses(advertised="nobody.invalid"))
-    with pytest.raises(Failure, match=r"^nobody\.invalid has no address here"):
+    with pytest.raises(Failure, match=r"^Cannot resolve nobody\.invalid"):
         membership.add_brokers(cluster, 1, 0, {})
     membership.change_addresses(cluster, NodeAddresses(advertised="localhost"))
     assert len(membership.add_brokers(cluster, 1, 0, {})) == 1
@@ -72,9 +72,9 @@ def test_another_server_at_the_port_of_a_node_does_not_count(cluster: LocalClust
 
 def test_no_broker_is_added_without_a_cluster_id_or_a_count(cluster: LocalCluster) -> None:
     Path(cluster.folder(0).data, "meta.properties").unlink()
-    with pytest.raises(Failure, match="does not say which cluster it belongs to"):
+    with pytest.raises(Failure, match=r"The cluster id of .* is unknown"):
         membership.add_brokers(cluster, 1, 0, {})
-    with pytest.raises(Failure, match="--count 0: the number of brokers to add is at least 1"):
+    with pytest.raises(Failure, match="--count 0: the count must be at least 1"):
         membership.add_brokers(cluster, 0, 0, {})
     assert len(cluster.folders()) == 1
 
@@ -82,7 +82,7 @@ def test_no_broker_is_added_without_a_cluster_id_or_a_count(cluster: LocalCluste
 def test_without_another_running_broker_a_broker_is_only_removed_by_force(cluster: LocalCluster) -> None:
     (added,) = membership.add_brokers(cluster, 1, 0, {"broker.rack": "b"})
     assert added.load_settings()["broker.rack"] == "b"
-    with pytest.raises(Failure, match=r"^Node 1: no other broker runs"):
+    with pytest.raises(Failure, match=r"^Node 1: cannot check for replicas, because no other broker is running"):
         membership.remove_brokers(cluster, [added], force=False)
     assert "kcli cluster unregister --id 1 --bootstrap-server" in membership.remove_brokers(
         cluster, [added], force=True

@@ -45,7 +45,7 @@ def test_a_node_refuses_a_command_that_it_does_not_have(node) -> None:
 def test_a_node_of_an_earlier_release_is_not_waited_for(node) -> None:
     os.rmdir(node.commands)
     try:
-        with pytest.raises(Failure, match="Node 0 was started by an earlier release of kcli") as refusal:
+        with pytest.raises(Failure, match="Node 0 was started by an earlier version of kcli") as refusal:
             reload_nodes([node])
         assert f"kcli cluster down --dir {os.path.dirname(node.path)} && " in refusal.value.advice
     finally:

@@ -89,7 +89,7 @@ def test_ipv6_addresses_are_written_in_brackets() -> None:
         (NodeAddresses(65_535), "--port 65535: the ports would be 65535 to 65536, and the highest port is 65535."),
         (NodeAddresses(-1), "--port -1: the ports would be -1 to 0, and the highest port is 65535."),
         (NodeAddresses(7000, 65_535), "--controller-port 65535: the ports would be 65535 to 65536, "),
-        (NodeAddresses(7000, 7001), "Port 7001 would be a broker's and a controller's."),
+        (NodeAddresses(7000, 7001), "Port 7001 would be used by both a broker and a controller."),
     ],
 )
 def test_impossible_ports_are_refused(places: NodeAddresses, words: str) -> None:
@@ -177,7 +177,7 @@ def test_new_brokers_do_not_get_the_ports_of_nodes_that_are_down() -> None:
     assert [node.port for node in node_settings.plan_new_brokers(nodes, [2], None, lambda port: next(free_ports))] == [
         8000
     ]
-    with pytest.raises(Failure, match="--port 7003: port 7003 is another node's"):
+    with pytest.raises(Failure, match="--port 7003: port 7003 is used by another node"):
         node_settings.plan_new_brokers(nodes, [2], 7003, any_port_is_free)
     with pytest.raises(Failure, match="Port 7001 would be"):
         node_settings.assign_addresses(nodes, NodeAddresses(controller_port=7001), any_port_is_free)
@@ -215,7 +215,7 @@ def test_controllers_and_the_last_broker_cannot_be_removed() -> None:
     node_settings.check_removable(THREE, {1})
     with pytest.raises(Failure, match="Node 0 is a controller"):
         node_settings.check_removable(THREE, {0, 1})
-    with pytest.raises(Failure, match="A cluster needs a broker"):
+    with pytest.raises(Failure, match="A cluster needs at least one broker"):
         node_settings.check_removable(THREE[1:], {1})
 
 
@@ -230,5 +230,5 @@ def test_each_broker_has_its_own_port_for_the_schema_registry() -> None:
     assert node_settings.registry_urls([*nodes, *added]) == {
         node: f"http://localhost:{port}" for node, port in ((0, 8081), (1, 8082), (3, 8083))
     }
-    with pytest.raises(Failure, match="Port 9093 would be a node's and the schema registry's"):
+    with pytest.raises(Failure, match="Port 9093 would be used by both a node and the schema registry"):
         node_settings.plan_nodes(2, 1, places._replace(registry_port=9093), lambda port: port)

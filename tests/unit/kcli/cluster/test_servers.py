@@ -49,7 +49,7 @@ def test_waiting_ends_when_the_server_reports_that_it_is_ready(tmp_path: Path, s
 def test_the_failure_of_a_server_that_ends_shows_its_last_log_lines(tmp_path: Path, started: list[Process]) -> None:
     log = tmp_path / "log"
     log.write_text("an earlier run\n")
-    with pytest.raises(Failure, match=r"^Node 0 ended while it started\.$") as failed:
+    with pytest.raises(Failure, match=r"^Node 0 ended during startup\.$") as failed:
         servers.wait_ready(launch_fake_server(log, started, "die"), "Node 0", lambda: None)
     assert failed.value.advice == f"This server has no reason to live.\nIts log: {log}"
 
@@ -57,7 +57,7 @@ def test_the_failure_of_a_server_that_ends_shows_its_last_log_lines(tmp_path: Pa
 def test_the_signal_that_ended_a_server_is_named(tmp_path: Path, started: list[Process]) -> None:
     """Where too few threads are allowed, a server is killed before it can log anything."""
     log = tmp_path / "log"
-    with pytest.raises(Failure, match=r"^Node 0 was ended by SIGABRT while it started\.$") as failed:
+    with pytest.raises(Failure, match=r"^Node 0 was ended by SIGABRT during startup\.$") as failed:
         servers.wait_ready(launch_fake_server(log, started, "abort"), "Node 0", lambda: None)
     assert failed.value.advice is not None
     assert "ulimit -u" in failed.value.advice
@@ -66,7 +66,7 @@ def test_the_signal_that_ended_a_server_is_named(tmp_path: Path, started: list[P
 def test_waiting_ends_after_a_timeout(tmp_path: Path, started: list[Process], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(servers, "START_TIMEOUT_S", 0.2)
     starting = launch_fake_server(tmp_path / "log", started, "mute")
-    with pytest.raises(Failure, match=r"^Node 0 does not serve clients after 0 s, but its process still runs"):
+    with pytest.raises(Failure, match=r"^Node 0 is not serving clients after 0 s, but its process is still running"):
         servers.wait_ready(starting, "Node 0", lambda: None)
     assert processes.process_status(starting.process)
 

@@ -103,7 +103,7 @@ def test_starting_a_daemon_twice_fails(work: Work) -> None:
     assert work("server-start", "-daemon", "server.properties")[2] == 0
     out, err, code = work("server-start", "-daemon", "server.properties")
     assert (out, code) == ("", 1)
-    assert err.splitlines()[0] == "The server ended while it started."
+    assert err.splitlines()[0] == "The server ended during startup."
     assert "is locked" in err or "in use" in err
     assert answers("127.0.0.1", work.port)
 
@@ -143,7 +143,7 @@ def test_a_module_named_server_in_the_current_folder_is_not_imported(work: Work)
 def test_the_reason_why_a_daemon_does_not_start_is_shown(work: Work) -> None:
     out, err, code = work("server-start", "-daemon", "server.properties")
     assert (out, code) == ("", 1)
-    assert err.splitlines()[0] == "The server ended while it started."
+    assert err.splitlines()[0] == "The server ended during startup."
     assert "kcli storage format" in err.splitlines()[1]
     assert work("server-stop")[2] == 1
 

@@ -168,8 +168,8 @@ def test_a_missing_disk_is_reported_if_another_one_is_formatted(work: Path) -> N
     assert storage(work, *line)[1:] == ("", 0)
     (work / "more" / "meta.properties").unlink()
     assert storage(work, *line)[1:] == (
-        f"Node 1 had a log directory that is missing now (directory.id={uuid_text(ids[1])}). Is its disk mounted?"
-        " The directories that are formatted now start empty.\n",
+        f"A log directory of node 1 is missing (directory.id={uuid_text(ids[1])}). Is its disk mounted?"
+        " The newly formatted directories start empty.\n",
         0,
     )
 

@@ -98,7 +98,7 @@ async def test_a_node_keeps_two_segments_and_a_reader_that_is_too_slow_notices(t
                 await world.send(ListGroupsRequest())
                 assert len(keeping_up) == count
             assert len(list(tmp_path.rglob("*.jsonl"))) == 2 + 2
-        with pytest.raises(Failure, match="Requests are missing"):
+        with pytest.raises(Failure, match="Some requests are missing"):
             list(too_slow)
         assert len(too_slow.last(3)) == 3
 

@@ -137,7 +137,7 @@ def _unpack_whole(request: Request, attachment: Attachment) -> None:
 def _make_folder(path: str) -> None:
     """Create a folder with its parents. Raises Refusal if there is a file with this name."""
     if os.path.lexists(path) and not os.path.isdir(path):
-        raise Refusal(f"{path} is a file, not a folder.")
+        raise Refusal(f"{path} is a file, not a directory.")
     with _writing(path):
         os.makedirs(path, exist_ok=True)
 
@@ -147,7 +147,7 @@ def _unpack(attachment: Attachment, folder: str, below: str) -> None:
         for member in archive:
             name = f"{member.name}/".removeprefix("./").removeprefix(below).rstrip("/")
             if name.startswith("/") or ".." in name.split("/"):
-                raise Refusal(f"{member.name}: this path leads out of the folder.")
+                raise Refusal(f"{member.name}: this path is outside the target directory.")
             path = os.path.join(folder, name)
             with _writing(path):
                 _extract(archive, member, path)
@@ -160,6 +160,6 @@ def _extract(archive: tarfile.TarFile, member: tarfile.TarInfo, path: str) -> No
     os.makedirs(os.path.dirname(path), exist_ok=True)
     content = archive.extractfile(member)
     if content is None:
-        raise Refusal(f"{member.name} is neither a file nor a folder.")
+        raise Refusal(f"{member.name} is neither a file nor a directory.")
     _replace(path, member.mode & 0o777, content)
     os.utime(path, (member.mtime, member.mtime))

@@ -48,7 +48,7 @@ def call(request: Request) -> Answer:
 def _run(words: list[str]) -> str:
     result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
     if result.returncode:
-        raise Refusal((result.stderr or result.stdout).strip() or f"{words[0]} ended with {result.returncode}.")
+        raise Refusal((result.stderr or result.stdout).strip() or f"{words[0]} exited with {result.returncode}.")
     return result.stdout
 
 
@@ -124,7 +124,7 @@ def _kill(pids: list[int]) -> None:
     """Kill processes. Raises Refusal if one does not end, usually because it waits for a disk."""
     if not _end(pids, signal.SIGKILL, KILL_S):
         left = next(pid for pid in pids if not has_ended(pid))
-        raise Refusal(f"Process {left} does not end, though it was killed: does a disk hang?")
+        raise Refusal(f"Process {left} is still running after it was killed. Check for a hung disk.")
 
 
 def _start(home: str, unit: str | None) -> None:
@@ -233,14 +233,14 @@ def _wait_until_listening(home: str, node: dict[str, Any], log_end: int) -> None
             raise _Ended
         if waited_s >= START_S:
             port = node["port"]
-            raise Refusal(f"Its node does not listen at port {port} after {START_S:.0f} s. Its log: {_log(node)}")
+            raise Refusal(f"Its node is not listening on port {port} after {START_S:.0f} s. Its log: {_log(node)}")
         time.sleep(processes.POLL_S)
 
 
 def _reason(home: str, node: dict[str, Any], log_end: int) -> str:
     """Why a node has ended: its last log lines, and full disks."""
     lines = [line for line in _log_lines(_log(node), log_end) if not line.startswith(FAILED)][-SHOWN_LINES:]
-    lines = lines or ["Its node has ended without a message."]
+    lines = lines or ["Its node exited without a message."]
     full = [f"The disk that is mounted at {path} is full." for path in _full_disks(home, node)]
     return "\n".join([*lines, *full, f"Its log: {_log(node)}"])
 

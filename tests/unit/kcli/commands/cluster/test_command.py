@@ -121,7 +121,7 @@ def test_all_commands_from_up_to_wipe(user: User) -> None:
 
     assert user("kill", "0")[0] == "Node 0 killed.\n"
     assert user.node()["state"] == "crashed"
-    assert user("kill", "0")[1:] == ("Node 0 does not run: it is crashed.\n", 1)
+    assert user("kill", "0")[1:] == ("Node 0 is not running: it is crashed.\n", 1)
     assert user("start", "0")[0] == "Node 0 is up.\n"
     assert user.node()["pid"] != first["pid"]
 
@@ -213,8 +213,8 @@ def test_damaged_settings_are_reported(user: User) -> None:
     out, err, code = user("up")
     assert (out, code) == ("", 1)
     assert err.splitlines() == [
-        f"{user.default / 'node-0' / 'server.properties'} is not what kcli cluster wrote: listeners is missing",
-        "Correct it by hand, or remove the cluster's folder and create the cluster again.",
+        f"{user.default / 'node-0' / 'server.properties'} has unexpected contents: listeners is missing",
+        "Correct the file, or delete the cluster's directory and recreate the cluster.",
     ]
 
 
@@ -224,7 +224,7 @@ def test_missing_settings_are_reported(user: User) -> None:
     assert (out, code) == ("", 1)
     assert err.splitlines() == [
         f"{user.default / 'node-0' / 'server.properties'} is missing: the cluster is incomplete.",
-        f"Put it back, or remove {user.default} and create the cluster again.",
+        f"Restore it, or delete {user.default} and recreate the cluster.",
     ]
 
 
@@ -235,11 +235,11 @@ def test_settings_and_ports_can_be_changed_while_the_cluster_is_down(user: User)
     user.topic(user.port, "t")
     out, err, code = user("up", "--config", "log.retention.hours=2")
     assert (out, code) == ("", 1)
-    assert err.startswith("--config: node 0 is running, and settings are only read at the start.\n")
+    assert err.startswith("--config: node 0 is running, and configs are only read at startup.\n")
     port = free_port()
     out, err, code = user("up", "--port", str(port))
     assert (out, code) == ("", 1)
-    assert err.startswith("Node 0 is running, and addresses can only change while all are down.\n")
+    assert err.startswith("Node 0 is running, but addresses can only be changed while the cluster is down.\n")
 
     user("down")
     addresses = ("--port", str(port), "--host", "0.0.0.0", "--advertised-host", "127.0.0.1")
@@ -301,9 +301,9 @@ def test_brokers_are_added_and_removed(user: User) -> None:
         assert "broker.rack=b\n" in settings
         user.topic(user.port, "t", "--replica-assignment", "0,1")
         assert user("remove", "1")[1].splitlines() == [
-            "Node 1: replicas of 1 partition are there.",
-            f"First: kcli reassign drain 1 --execute --bootstrap-server localhost:{user.port}; or remove them, too: "
-            "--force",
+            "Node 1: still holding replicas of 1 partition.",
+            f"First: kcli reassign drain 1 --execute --bootstrap-server localhost:{user.port}; or delete the replicas "
+            "as well: --force",
         ]
         assert user("remove", "0")[1].startswith("Node 0 is a controller, ")
         assert user("remove", "1", "--force") == (
@@ -328,7 +328,7 @@ def test_the_failure_of_a_node_that_cannot_start_shows_the_reason(user: User) ->
     out, err, code = user("start", "0")
     assert (out, code) == ("", 1)
     lines = err.splitlines()
-    assert lines[0] == "Node 0 ended while it started."
+    assert lines[0] == "Node 0 ended during startup."
     assert "is not formatted" in lines[-2] or "meta.properties" in lines[-2]
     assert lines[-1] == f"Its log: {user.default / 'node-0' / 'server.log'}"
     assert user.node()["state"] == "crashed"
@@ -339,7 +339,7 @@ def test_up_fails_as_soon_as_one_node_ends(user: User) -> None:
     with socket.create_server(("127.0.0.1", port + 1)):
         settings = f"metrics.listener=127.0.0.1:{port}"
         _, err, code = user("up", "--port", "0", "--brokers", "2", "--config", settings)
-    assert (err.splitlines()[0], code) == ("Node 1 ended while it started.", 1)
+    assert (err.splitlines()[0], code) == ("Node 1 ended during startup.", 1)
     assert f"Cannot listen on metrics.listener=127.0.0.1:{port + 1}: " in err
     user("kill", "0")
 
@@ -348,7 +348,7 @@ def test_the_controllers_that_a_node_waits_for_are_named(user: User) -> None:
     user.create(brokers=3)
     _, err, code = user("start", "1")
     assert (err, code) == (
-        "Node 1 has started, and waits until a majority of the controllers runs: 0, 2 of 0, 1, 2 do not.\n"
+        "Node 1 has started and is waiting for a majority of the controllers. Not running: 0, 2 (of 0, 1, 2).\n"
         "See: kcli cluster start 0 2\n",
         1,
     )
@@ -400,12 +400,12 @@ def test_a_port_that_was_taken_since_the_last_stop_is_reported(user: User) -> No
     ("line", "words"),
     [
         ("up --brokers 200", "A cluster of 200 nodes is too large for one machine: the maximum is 32."),
-        ("up --brokers 0", "--brokers 0: a cluster has at least one."),
+        ("up --brokers 0", "--brokers 0: must be at least 1."),
         ("up --config node.id=7", "--config node.id=7: kcli cluster sets node.id itself, for each node"),
         ("up --config log.retention.hours=soon", "--config log.retention.hours=soon: Invalid value soon"),
-        ("up --dir=", "--dir names no folder."),
-        ("up --dir a,b", "a cluster's folder cannot contain a comma."),
-        ("status --dir a,b", "a cluster's folder cannot contain a comma."),
+        ("up --dir=", "--dir is empty."),
+        ("up --dir a,b", "a cluster's directory cannot contain a comma."),
+        ("status --dir a,b", "a cluster's directory cannot contain a comma."),
         ("down", "There is no cluster in "),
         ("start 0", "There is no cluster in "),
         ("start", "Missing argument 'NODE...'"),
@@ -426,7 +426,7 @@ def test_another_process_with_the_pid_of_a_node_is_not_touched(user: User) -> No
         (user.default / "node-0" / "process").write_text(f"{other_process.pid} 1\n")
         assert user.node()["state"] == "crashed"
         for action in ("kill", "pause", "resume"):
-            assert user(action, "0")[1:] == ("Node 0 does not run: it is crashed.\n", 1)
+            assert user(action, "0")[1:] == ("Node 0 is not running: it is crashed.\n", 1)
         assert user("stop", "0")[0] == "Node 0 does not run.\n"
         assert other_process.poll() is None
         other_process.kill()
@@ -520,7 +520,7 @@ def test_a_cluster_keeps_its_api_versions_until_it_is_started_with_others(user: 
     notice = "Clients get only the API versions of Apache Kafka 2.8.\n"
     assert user.up("--api-versions", "2.8.1").endswith(notice)
     assert "Produce(0): 0 to 9 " in user("api-versions", "--bootstrap-server", f"localhost:{user.port}")[0]
-    assert "API versions can only change while all are down" in user("up", "--api-versions", "4.4")[1]
+    assert "API versions can only be changed while the cluster is down" in user("up", "--api-versions", "4.4")[1]
     assert notice in user("up")[0]
     user("down")
     assert "API versions" not in user.up("--api-versions", "4.4")

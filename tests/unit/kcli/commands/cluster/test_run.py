@@ -50,9 +50,7 @@ def test_a_failing_command_has_its_cluster_and_gets_the_report_and_a_warning(sta
     assert (run.returncode, [*processes.with_variable(MARK)]) == (7, [])
     assert "Produce v9" in report
     assert "TOPIC_AUTHORIZATION_FAILED (orders-0) [fault 2]" in report
-    assert report.endswith(
-        "No node has logged a warning.\nWarning: Fault 1 has never fired: hold for EndTxn (always).\n"
-    )
+    assert report.endswith("No node has logged a warning.\nWarning: Fault 1 never fired: hold for EndTxn (always).\n")
 
 
 def test_a_signal_reaches_the_command_whose_cluster_still_runs_and_a_success_prints_nothing(start) -> None:
@@ -86,9 +84,9 @@ def test_nothing_is_left_after_kill_9(start) -> None:
 @pytest.mark.parametrize(
     ("line", "exit_code", "message"),
     [
-        ("", 1, "There is no command to run."),
+        ("", 1, "No command was specified."),
         ("-- no-such-runner --help", 127, "Cannot run no-such-runner: there is no such command."),
-        ("--api-versions 2.9 -- true", 1, "The API versions of the release '2.9' are not known."),
+        ("--api-versions 2.9 -- true", 1, "Unknown Apache Kafka release '2.9'."),
     ],
 )
 def test_a_line_that_cannot_work_is_rejected(tmp_path, line, exit_code, message) -> None:

@@ -47,7 +47,7 @@ def test_new_users_get_a_password(folder: Path) -> None:
     assert run(folder, "ann", "topics", "--list")[0] == 0
     before = (folder / "ann.properties").read_text()
     result = kcli("cluster", "user", "ann", "--dir", str(folder))
-    assert (result.returncode, result.stderr.decode().splitlines()[0]) == (1, "User ann exists already.")
+    assert (result.returncode, result.stderr.decode().splitlines()[0]) == (1, "User ann already exists.")
     assert kcli("cluster", "user", "ann", "--renew", "--dir", str(folder)).returncode == 0
     assert (folder / "ann.properties").read_text() != before
     assert run(folder, "ann", "topics", "--list")[0] == 0

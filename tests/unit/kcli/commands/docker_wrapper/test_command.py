@@ -37,7 +37,7 @@ def test_a_carriage_return_after_the_cluster_id_is_removed(home: Path, monkeypat
     assert "cluster.id=orders\n" in (home / "data" / "meta.properties").read_text()
     monkeypatch.setenv("CLUSTER_ID", '"orders"')
     assert run(SETUP.split(), None, home)[1] == (
-        'CLUSTER_ID is "orders", with quotes.\nFiles of variables have values without quotes.\n'
+        'CLUSTER_ID is "orders", with quotes.\nDo not quote values in an env file.\n'
     )
 
 
@@ -54,12 +54,12 @@ def test_missing_settings_come_with_advice_about_variables(home: Path, monkeypat
     monkeypatch.setenv("KAFKA_NUM_PARTITIONS", "3")
     _, err, code = run(SETUP.split(), None, home)
     missing = 'Missing required configuration "process.roles" which has no default value.'
-    assert f"{missing}\nAny variable KAFKA_... replaces all default settings" in err
+    assert f"{missing}\nSetting any KAFKA_... variable disables all default configs" in err
     assert code == 1
 
 
 def test_a_container_without_a_node_is_not_healthy(home: Path) -> None:
-    assert run(["docker-wrapper", "health"], None, home) == ("", "No node runs here.\n", 1)
+    assert run(["docker-wrapper", "health"], None, home) == ("", "No node is running here.\n", 1)
 
 
 def test_a_schema_registry_is_added_to_the_default_settings() -> None:

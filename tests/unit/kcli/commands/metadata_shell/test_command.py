@@ -82,7 +82,7 @@ def test_a_directory_without_metadata_is_an_error(tmp_path: Path) -> None:
 def test_a_single_segment_can_be_shown(log: Path, tmp_path: Path) -> None:
     (log / "00000000000000000103.log").rename(tmp_path / "a.log")
     _, err, code = shell("-s a.log ls", tmp_path)
-    assert err.startswith("a.log: position 0: the record at offset 103 is left out: no topic has the id ")
+    assert err.startswith("a.log: position 0: skipped the record at offset 103: no topic has the id ")
     assert code == 1
 
 

@@ -147,7 +147,9 @@ def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Bro
         admin.alter_group_offsets("billing", {TopicPartition(topic, 0): CommittedOffset(2)})
     up = kcli("up", "--from", source.bootstrap, "--group", "billing", "--last", 4, "--port", 0, "--output", "json")
     assert up.logs == {(topic, 0): (6, 10)}
-    assert f"Group billing stands before the first copied record: {topic}-0 at 2 (the first is 6)." in up.err
+    assert (
+        f"The offsets of group billing are before the first copied record: {topic}-0 at 2 (the first is 6)." in up.err
+    )
     bootstrap = up.data["bootstrapServers"]
     write(bootstrap, topic, 3)
     write(source.bootstrap, topic, 5)
@@ -160,7 +162,7 @@ def test_local_records_are_neither_overwritten_nor_mixed(kcli: Kcli, source: Bro
 
     refused = kcli("pull")
     assert refused.code == 1
-    assert f"Not copied: {topic}-0 from offset 10 on: records were written to the clone" in refused.err
+    assert f"Not copied: {topic}-0 from offset 10 on: locally produced records occupy" in refused.err
     discarded = kcli("pull", "--discard-local", "--output", "json")
     assert discarded.data["clone"]["partitions"][0]["copiedRecords"] == 5
     assert discarded.logs == {(topic, 0): (6, 15)}
@@ -204,8 +206,8 @@ def test_a_topic_that_was_deleted_at_the_source_does_not_hold_back_the_others(
     result = kcli("pull", "--output", "json")
 
     assert (result.code, result.logs) == (1, {(topic, 0): (0, 11)})
-    assert "Not copied: again: it was deleted and created again at the source." in result.err
-    assert "Not copied: gone: it does not exist at the source any more" in result.err
+    assert "Not copied: again: it was deleted and recreated at the source." in result.err
+    assert "Not copied: gone: it no longer exists at the source" in result.err
 
 
 def test_max_size_limits_each_pull_and_leaves_no_gap(
@@ -259,7 +261,7 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     up = kcli("up", "--from-config", config, *options)
 
     assert (up.code, up.data["clone"]["schemas"]) == (0, 3)
-    assert "A value in payments seems to name schema 99, which the registry does not have." in up.err
+    assert "A value in payments appears to use schema 99, which is not in the registry." in up.err
     connection = Connection(parse_addresses(up.data["bootstrapServers"]), {})
     assert discovery.schema_source(connection).path == f"{cluster.path}/clone-schemas"
     assert record_decoder(connection).value(prefix(refund_id) + b"\x0e").value == {"amount": {"cents": 7}}
@@ -305,7 +307,7 @@ def test_a_registry_that_does_not_answer_stops_a_pull_only_with_schemas(
     config = tmp_path / "prod.properties"
     config.write_text(f"schema.registry.url=http://127.0.0.1:{free_port()}\n")
     warned = kcli("pull", "--from-config", config)
-    assert (warned.code, warned.err.startswith("The schemas of the source are not copied: ")) == (0, True)
+    assert (warned.code, warned.err.startswith("The source's schemas were not copied: ")) == (0, True)
     assert kcli("pull", "--schemas").code == 1
 
 
@@ -357,10 +359,10 @@ def test_a_snapshot_that_reached_only_some_nodes_is_installed_before_any_starts(
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ([], "Nothing is chosen to be cloned."),
+        ([], "No topic or group was selected."),
         (["--topic", "no-such-topic"], "Topic no-such-topic does not exist"),
         (["--group", "nobody"], "Group nobody has no committed offsets at the source."),
-        (["--topic", "__consumer_offsets"], "__consumer_offsets is internal to each cluster."),
+        (["--topic", "__consumer_offsets"], "__consumer_offsets is an internal topic and cannot be cloned."),
         (["--topic", "t", "--max-size", "much"], "--max-size much is not a number of bytes"),
     ],
 )
@@ -383,6 +385,6 @@ def test_the_folder_has_no_secrets_of_the_source_and_wipe_removes_it(
     assert not any(b"hunter2" in path.read_bytes() for path in Path(cluster.path).rglob("*") if path.is_file())
 
     state.write_text('{"version": 2}')
-    assert kcli("pull").err == f"{state} has version 2: a newer kcli has written it.\nUse that one.\n"
+    assert kcli("pull").err == f"{state} has version 2: it was written by a newer kcli.\nUse that version of kcli.\n"
     assert kcli("wipe", "--yes").code == 0
     assert not Path(cluster.path).exists()

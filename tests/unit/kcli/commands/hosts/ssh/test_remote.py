@@ -82,7 +82,7 @@ def test_an_archive_that_leads_out_of_its_folder_is_refused(tmp_path: Path, monk
         archive.addfile(tarfile.TarInfo("../outside"))
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(packed.getvalue())))
     request = {"bytes": len(packed.getvalue()), "into": f"{tmp_path}/new/inner", "whole": False, "below": ""}
-    with pytest.raises(Refusal, match="leads out of the folder"):
+    with pytest.raises(Refusal, match="is outside the target directory"):
         files.unpack(request)
     assert not (tmp_path / "new/outside").exists()
 
