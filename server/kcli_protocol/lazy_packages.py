@@ -1,4 +1,4 @@
-"""Imports a module of a library without the rest of its package, which may take several times as long."""
+"""Imports the parts of a library that are needed, as all of it may take several times as long."""
 
 import importlib.util
 import sys
@@ -24,3 +24,15 @@ def postpone_init(name: str) -> None:
         return getattr(module, attribute)
 
     module.__dict__["__getattr__"] = load_attribute
+
+
+def import_without(name: str, *, optional: str) -> None:
+    """Import a library as if one of its optional dependencies were not installed. Others can still import that."""
+    if optional in sys.modules:
+        importlib.import_module(name)
+        return
+    sys.modules[optional] = None  # type: ignore[assignment]  # Python's way to make an import fail
+    try:
+        importlib.import_module(name)
+    finally:
+        del sys.modules[optional]

@@ -17,6 +17,8 @@ from kcli.errors import FAILED, SUCCESS, Setup, Usage
 from kcli.files import documents
 from kcli.records.ranges import options as range_options
 from kcli.text import libraries, spelling
+from kcli_protocol.lazy_packages import import_without
+from kcli_protocol.records import fast_reader
 
 EXAMPLES = """
     kcli sql "SELECT value.status, count(*) FROM orders WHERE timestamp > now() - INTERVAL 1 HOUR GROUP BY 1"
@@ -83,6 +85,7 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
     """
     if not all(map(importlib.util.find_spec, LIBRARIES)):
         raise libraries.missing_libraries("kcli sql", LIBRARIES)
+    _import_libraries()
     # These modules need the libraries.
     from kcli.commands.sql import database, statements
     from kcli.commands.sql.session import Session
@@ -117,6 +120,12 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
     except Stopped as stopped:
         return stopped.exit_code
     return SUCCESS if all(are_complete) else FAILED
+
+
+def _import_libraries() -> None:
+    """Leave out what the libraries would import and kcli sql does not use, which takes a quarter of its start."""
+    fast_reader.postpone_rest_of_aiokafka()
+    import_without("pyarrow", optional="numpy")
 
 
 def _query_text(query: str | None) -> str:

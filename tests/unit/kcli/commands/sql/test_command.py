@@ -296,3 +296,13 @@ def test_json_numbers_are_never_sorted_as_texts(sql, statements):
 def test_json_that_is_cast_or_has_no_numbers_can_be_sorted(sql, statements, result):
     out, _, code = sql(statements, "--output", "csv")
     assert (out.split()[-1], code) == (result, 0)
+
+
+def test_the_start_imports_neither_numpy_nor_the_clients_of_aiokafka(node):
+    query = "SELECT value.status, count(*) FROM orders.created WHERE offset > 5 GROUP BY 1 ORDER BY 1"
+    command = [sys.executable, "-X", "importtime", "-m", "kcli", "sql", query, "--bootstrap-server", node.bootstrap]
+    result = subprocess.run(command, capture_output=True, text=True, check=True)
+    imported = {line.rpartition("|")[2].strip() for line in result.stderr.splitlines()}
+    assert result.stdout.split()[2:] == ["open", "2241", "paid", "747"]
+    assert {"pyarrow.lib", "aiokafka.errors"} <= imported
+    assert not {"numpy.version", "aiokafka.client"} & imported
