@@ -5,9 +5,12 @@ from tests.perf.page import PAGES
 from tests.perf.tables import BLOCK, Run, blocks, fill
 from tests.support.pages import ROOT
 
-AHEAD = Row("written", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER, headline=True)
+AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER, headline="Throughput")
 DETAIL = Row("memory", "MB", ([45], [900]), table=Table.BROKER)
-BEHIND = Row("counted", "s", ([4.0, 4.4], [1.0, 1.0]), table=Table.SQL)
+PLAIN = Row("no keys", "µs", ([50], [100]), table=Table.BROKER_CPU, note="not warm")
+KEYED = Row("12 partitions", "µs", ([250], [200]), table=Table.BROKER_CPU)
+SPREAD = Row("100 partitions", "µs", ([800, 1000], [400, 600]), table=Table.BROKER_CPU, compiled=[400, 400])
+TOOL = Row("JSON input", "µs", ([8.0], [2.0]), table=Table.TOOL_CPU)
 
 
 def run_with(**rows: list[Row] | None) -> Run:
@@ -17,19 +20,32 @@ def run_with(**rows: list[Row] | None) -> Run:
 
 def test_a_table_has_medians_ratios_and_their_spread() -> None:
     assert blocks(run_with(steady=[AHEAD, DETAIL]))["broker"].splitlines() == [
-        "|  | our broker | Kafka's broker | ratio | ratios of the rounds |",
-        "|---|---|---|---|---|",
-        "| written | 1,300 MB/s | 600 MB/s | 2.2x | 2.0 to 3.0 |",
-        "| memory | 45 MB | 900 MB | 20x |  |",
+        "| Benchmark | kcli | Apache Kafka | Ratio |",
+        "|---|---|---|---|",
+        "| produced | 1,300 MB/s | 600 MB/s | 2.2x (2.0 to 3.0) |",
+        "| memory | 45 MB | 900 MB | 20x |",
     ]
 
 
-def test_the_readme_has_the_headlines_and_all_rows_in_which_we_are_behind() -> None:
-    assert blocks(run_with(steady=[AHEAD, DETAIL], sql=[BEHIND]))["begin"].splitlines()[2:] == [
-        "| **Our broker beside Kafka's, under the same client** |  |  |  |",
-        "| written | 1,300 MB/s | 600 MB/s | 2.2x |",
-        "| **SQL on a topic, beside DuckDB on a file** |  |  |  |",
-        "| counted | 4.2 s | 1.0 s | **0.24x** |",
+def test_a_table_of_cpu_time_has_both_builds() -> None:
+    assert blocks(run_with(cpu=[SPREAD, PLAIN]))["broker_cpu"].splitlines() == [
+        "| Load | kcli | Apache Kafka | Ratio | kcli, compiled | Ratio, compiled |",
+        "|---|---|---|---|---|---|",
+        "| 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) | 400 µs | 1.2x (1.0 to 1.5) |",
+        "| no keys (not warm) | 50 µs | 100 µs | 2.0x | not measured |  |",
+    ]
+
+
+def test_the_readme_has_the_headlines_and_the_worst_load_of_the_broker() -> None:
+    assert blocks(run_with(steady=[AHEAD, DETAIL], cpu=[PLAIN, KEYED, SPREAD, TOOL]))["begin"].splitlines()[2:] == [
+        "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x |",
+        "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** |",
+    ]
+
+
+def test_if_the_broker_is_never_behind_the_readme_has_the_worst_load_of_the_tools() -> None:
+    assert blocks(run_with(cpu=[PLAIN, TOOL]))["begin"].splitlines()[2:] == [
+        "| Tool CPU time per record: JSON input | 8.0 µs | 2.0 µs | **0.25x** |",
     ]
 
 

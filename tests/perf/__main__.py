@@ -30,7 +30,7 @@ def main() -> int:
         say(str(error))
         return 1
     say(f"{machine()}; CRC-32C {calibration():.1f} GB/s. Medians of {options.rounds} rounds, scale {options.scale:g}.")
-    say(f"{'':52}  {'ours':>10} {'theirs':>10}        ratio  (rounds)      memory, MB")
+    say(f"{'':52}  {'kcli':>10} {'other':>10}        ratio  (rounds)      memory, MB")
     exit_code = 0
     for name in names:
         try:

@@ -11,15 +11,15 @@ from tests.perf.bench import Bench, Row, Table
 from tests.support.uneven_clusters import GOAL, MIXED_DISKS_GOAL, balance_of, copied_share, uneven_cluster
 
 CLUSTERS = {
-    "6 brokers grown to 9": {"partitions": 2_000, "empty_brokers": 3},
-    "12 skewed brokers": {"partitions": 1_500, "brokers": 12},
-    "a fifth without regard to racks": {"partitions": 2_000, "misplaced": 0.2},
-    "3 of 12 disks twice as large": {"partitions": 3_000, "brokers": 12, "large_disks": 3},
-    "54 brokers grown to 60": {"partitions": 50_000, "brokers": 60, "empty_brokers": 6},
+    "Expansion from 6 to 9 brokers": {"partitions": 2_000, "empty_brokers": 3},
+    "12 unevenly loaded brokers": {"partitions": 1_500, "brokers": 12},
+    "20% of partitions not rack-aware": {"partitions": 2_000, "misplaced": 0.2},
+    "12 brokers, 3 with disks of twice the size": {"partitions": 3_000, "brokers": 12, "large_disks": 3},
+    "Expansion from 54 to 60 brokers": {"partitions": 50_000, "brokers": 60, "empty_brokers": 6},
 }
 
 # Four times the largest of those, to show how the time grows.
-HUGE_CLUSTERS = {"54 brokers grown to 60": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6}}
+HUGE_CLUSTERS = {"Expansion from 54 to 60 brokers": {"partitions": 200_000, "brokers": 60, "empty_brokers": 6}}
 
 # Larger clusters are planned once: that takes long, and varies little.
 MAX_REPEATED_PARTITIONS = 10_000
@@ -45,6 +45,6 @@ def _plans(bench: Bench, clusters: Mapping[str, dict[str, float]]) -> Iterator[R
             seconds.append(process_time() - started)
             shares.append(copied_share(layout, moves))
             misses |= balance_of(layout.after(moves)).misses(goal)
-        outcome = f"misses the goals for {', '.join(misses)}" if misses else "reaches all goals"
+        outcome = f"misses the goals for {', '.join(misses)}" if misses else "meets all goals"
         note = f"copies {sum(shares) / len(shares):.1%} of all bytes; {outcome}"
         yield Row(f"{name}, {partitions:,} partitions", "s", (seconds, ()), note=note, table=Table.PLANNER)

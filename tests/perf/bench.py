@@ -23,30 +23,34 @@ Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one a rou
 
 
 class Table(StrEnum):
-    """A table of docs/performance.md: the question that its rows answer, and the titles of its two sides."""
+    """A table of docs/performance.md: what its rows measure, and the titles of its two sides."""
 
-    question: str
+    subject: str
     columns: tuple[str, ...]
 
-    def __new__(cls, name: str, question: str, *columns: str) -> "Table":
+    def __new__(cls, name: str, subject: str, *columns: str) -> "Table":
         table = str.__new__(cls, name)
-        table._value_, table.question, table.columns = name, question, columns
+        table._value_ = name
+        table.subject = subject
+        table.columns = columns
         return table
 
-    BROKER = "broker", "Our broker beside Kafka's, under the same client", "our broker", "Kafka's broker"
-    TOOLS = "tools", "Our tools beside Kafka's, on the same broker", "kcli", "Kafka's tool"
-    LIBRDKAFKA = "librdkafka", "Our tools beside librdkafka's, on the same broker", "kcli", "librdkafka"
-    BOTH = "both", "Each system's tools on its own brokers", "kcli and our broker", "Apache Kafka"
-    SQL = "sql", "SQL on a topic, beside DuckDB on a file", "kcli sql", "DuckDB"
-    PLANNER = "planner", "The planner of reassignments"
+    BROKER = "broker", "Brokers, with the same client", "kcli", "Apache Kafka"
+    BROKER_CPU = "broker_cpu", "Broker CPU time per producer flush", "kcli", "Apache Kafka"
+    TOOLS = "tools", "Tools, with the same broker", "kcli", "Apache Kafka"
+    TOOL_CPU = "tool_cpu", "Tool CPU time per record", "kcli", "Apache Kafka"
+    LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
+    SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"
+    PLANNER = "planner", "The reassignment planner"
 
 
 class Row(NamedTuple):
     """One line of the results, with a figure for each round.
 
-    more_is_better  it is a rate, and not a time or a size
+    more_is_better  it is a throughput, and not a time or a size
     table           where docs/performance.md shows it, if at all
-    headline        the README shows it, too. So it does with every row of the page in which we are behind
+    headline        its label in the README, if it is shown there
+    compiled        the figures of the compiled build, if it was measured
     """
 
     what: str
@@ -56,7 +60,13 @@ class Row(NamedTuple):
     memory: Figures | None = None  # MB, where it says something
     note: str = ""
     table: Table | None = None
-    headline: bool = False
+    headline: str = ""
+    compiled: Sequence[float] = ()
+
+    @property
+    def of_compiled_build(self) -> "Row":
+        """The same comparison for the compiled build."""
+        return self._replace(figures=(self.compiled, self.figures[1]), compiled=())
 
     @property
     def ratio(self) -> float:
@@ -82,7 +92,9 @@ class Row(NamedTuple):
             return f"{start}{'-':>10} {self.unit}{note}"
         low, high = self.spread
         spread = f"({low:.1f}..{high:.1f})"
-        return f"{start}{median(theirs):10.2f} {self.unit:4} {self.ratio:6.1f}x {spread:14}{memory}{note}".rstrip()
+        if self.compiled:
+            note = f"  compiled: {median(self.compiled):.2f} {self.unit}, {self.of_compiled_build.ratio:.2f}x{note}"
+        return f"{start}{median(theirs):10.2f} {self.unit:4} {self.ratio:6.2f}x {spread:14}{memory}{note}".rstrip()
 
 
 def in_turn(

@@ -8,7 +8,7 @@ from kcli_protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
     ScramCredentialUpsertion,
 )
-from tests.perf.bench import Bench, Row, Table
+from tests.perf.bench import Bench, Row
 from tests.perf.measures import WAIT_S
 from tests.support.asking import Asking
 from tests.support.nodes import Node
@@ -22,7 +22,7 @@ def credentials(bench: Bench) -> Iterator[Row]:
     for node in bench.ours, bench.theirs:
         write_credentials(node, count)
     seconds = bench.both(lambda node: write_credentials(node, count))
-    yield Row(f"{count:,} SCRAM credentials written", "s", seconds, table=Table.BROKER)
+    yield Row(f"{count:,} SCRAM credentials written", "s", seconds)
 
 
 def write_credentials(node: Node, count: int) -> float:

@@ -12,7 +12,7 @@ from typing import NamedTuple, cast
 
 import uvloop
 
-from tests.perf.bench import Bench, Row, Table, each
+from tests.perf.bench import Bench, Row, each
 from tests.perf.bench_data_plane import batch_of, fetch_request, produce_request
 from tests.perf.measures import cpu_s, resident_mb
 from tests.support.clients import create_topic
@@ -101,5 +101,5 @@ def _costs(bench: Bench, clients: str, request_for: Callable[[str], bytes], ever
 
     # Per response, since a busy machine may keep one side from answering all requests.
     spent_us = each(runs, lambda cost: cost.cpu_s / (cost.answers_per_s * MEASURED_S) * 1e6)
-    yield Row(f"{what}: processor time per response", "µs", spent_us, note=note, table=Table.BROKER)
+    yield Row(f"{what}: CPU time per response", "µs", spent_us, note=note)
     yield Row(f"{what}: memory", "MB", each(runs, lambda cost: cost.resident_mb))

@@ -32,7 +32,8 @@ def first_record(bench: Bench) -> Iterator[Row]:
             return seconds
 
     figures = in_turn(bench.rounds, ours, theirs)
-    yield Row("from nothing to the first record that a group reads", "s", figures, table=Table.BROKER, headline=True)
+    what = "Time from an empty directory to the first consumed record"
+    yield Row(what, "s", figures, table=Table.BROKER, headline=what)
 
 
 def _write_and_read(bootstrap: str) -> None:

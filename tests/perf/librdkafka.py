@@ -61,9 +61,9 @@ def librdkafka(bench: Bench) -> Iterator[Row]:
 
     # The topics that are read warm the broker up for the writers.
     for what, settings in READ.items():
-        yield speeds(f"read, {what}", _read(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
+        yield speeds(f"Consumer throughput, {what}", _read(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
     for what, settings in WRITTEN.items():
-        yield speeds(f"written, {what}", _written(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
+        yield speeds(f"Producer throughput, {what}", _written(bench, system, settings))._replace(table=Table.LIBRDKAFKA)
 
 
 def _read(bench: Bench, system: System, settings: Settings) -> tuple[list[Measurement], list[Measurement]]:

@@ -39,7 +39,7 @@ def main() -> int:
     options = parser.parse_args()
     try:
         run = _earlier_run(options.results) if options.only else _new_run(options.rounds, options.scale)
-    except (kafka.Unavailable, librdkafka.Unavailable, CannotContinue) as error:
+    except (kafka.Unavailable, CannotContinue) as error:
         say(str(error))
         return 1
     for name in options.only or parts.OF_THE_PAGE:
@@ -62,10 +62,11 @@ def _new_run(rounds: int, scale: float) -> Run:
     kafka.libs()
     java = subprocess.run(kafka.java("-version"), capture_output=True, text=True, check=True).stderr
     java_version = re.findall(r'version "([^"]+)"', java)[0]
-    software = (
-        f"Python {platform.python_version()}, Apache Kafka {kafka.VERSION} on Java {java_version}, "
-        f"librdkafka {librdkafka.version()}"
-    )
+    software = f"Python {platform.python_version()}, Apache Kafka {kafka.VERSION} on Java {java_version}"
+    try:
+        software += f", librdkafka {librdkafka.version()}"
+    except librdkafka.Unavailable as error:
+        say(f"{error}\nThe other parts do not need it.")
     return Run(strftime("%Y-%m-%d"), machine(), software, rounds, scale, dict.fromkeys(parts.OF_THE_PAGE))
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from tests.perf import (
     balancing,
+    broker_cpu,
     cloning,
     cluster,
     compaction,
@@ -30,16 +31,18 @@ from tests.perf import (
     stalls,
     steady,
     throughput,
+    tool_cpu,
     transactions,
 )
 from tests.perf.bench import Bench, Row, Section
 
 # In the order of their rows in docs/performance.md.
 OF_THE_PAGE: dict[str, Section] = {
+    "cpu-single": broker_cpu.single,
+    "cpu-cluster": broker_cpu.cluster,
+    "cpu-tools": tool_cpu.tools,
     "steady-single": steady.single,
     "steady-cluster": steady.cluster,
-    "crowd-consumers": crowd.consumers,
-    "credentials": credentials.credentials,
     "librdkafka": librdkafka.librdkafka,
     "topics": single.topics,
     "start": single.starting,
@@ -59,6 +62,8 @@ ALL: dict[str, Section] = OF_THE_PAGE | {
     "partitions": throughput.partitions,
     "secured": secured.secured,
     "secured-cluster": secured.replicated,
+    "credentials": credentials.credentials,
+    "crowd-consumers": crowd.consumers,
     "crowd-producers": crowd.producers,
     "slow": slow_readers.slow_readers,
     "cores": cores.cores,
@@ -90,12 +95,12 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def measure(name: str, rounds: int, scale: float, data_folder: Path | None) -> list[Row]:
-    """Run a part, and print its rows as they come, each under the question that it answers."""
+    """Run a part, and print its rows as they come, under the subject of their table."""
     rows: list[Row] = []
     with tempfile.TemporaryDirectory(prefix=f"kcli-perf-{name}-", dir=data_folder) as folder, ExitStack() as stack:
         for row in ALL[name](Bench(stack, Path(folder), rounds, scale)):
             if not rows or row.table != rows[-1].table:
-                say(f"\n{row.table.question if row.table else name}")
+                say(f"\n{row.table.subject if row.table else name}")
             say(str(row))
             rows.append(row)
     return rows

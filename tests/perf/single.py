@@ -26,8 +26,8 @@ def starting(bench: Bench) -> Iterator[Row]:
     for node in nodes:
         node.format()
     runs = in_turn(bench.rounds, *(partial(start_up, node) for node in nodes))
-    yield Row("a node's start, until it answers", "s", each(runs, lambda run: run.seconds), table=Table.BROKER)
-    yield Row("a node's memory after its start", "MB", each(runs, lambda run: run.peak_mb), table=Table.BROKER)
+    yield Row("Startup time of a broker", "s", each(runs, lambda run: run.seconds), table=Table.BROKER)
+    yield Row("Memory of a broker after startup", "MB", each(runs, lambda run: run.peak_mb), table=Table.BROKER)
 
 
 def topics(bench: Bench) -> Iterator[Row]:
@@ -41,8 +41,9 @@ def topics(bench: Bench) -> Iterator[Row]:
             _create_many(node, count - 1)
         for action in ("--list", "--describe"):
             args = ("--bootstrap-server", node.bootstrap, action)
-            row = _tools(bench, f"`topics {action}`, {count:,} topic{'s' * (count > 1)}", "topics", args)
-            yield row._replace(table=Table.TOOLS, headline=(action, count) == ("--list", 1))
+            row = _tools(bench, f"Run time of `topics {action}`, {count:,} topic{'s' * (count > 1)}", "topics", args)
+            headline = "Run time of `topics --list`" if (action, count) == ("--list", 1) else ""
+            yield row._replace(table=Table.TOOLS, headline=headline)
 
 
 def _create_many(node: Node, count: int) -> None:

@@ -14,7 +14,7 @@ DUCKDB = "import duckdb, sys; duckdb.execute(sys.argv[1]).fetchall()"
 
 
 def counting(bench: Bench) -> Iterator[Row]:
-    yield _compare(bench, "counted by one field", COUNT)
+    yield _compare(bench, "`count(*)` grouped by one field", COUNT)
 
 
 def exporting(bench: Bench) -> Iterator[Row]:

@@ -1,7 +1,6 @@
-"""Rates and latencies in a steady state, on warm systems of one node and of three.
+"""Throughput and latency in a steady state, on warm systems of one broker and of three.
 
-Both systems run side by side, and each is measured with both systems' tools. That answers three questions: how our
-broker compares under the same client, how our tools compare on the same broker, and how both compare together.
+Both systems run side by side. Brokers are compared under Kafka's tools, and tools on Kafka's broker.
 
 All producers have Kafka's defaults: acks=all, idempotence, batches of 16 KB.
 """
@@ -23,7 +22,7 @@ from tests.support.clients import produce
 from tests.support.nodes import Node
 from tests.support.waiting import until
 
-RUN_S, WARM_UPS = 4, 2
+RUN_S, WARM_UPS = 3, 2
 
 # A shorter run would hardly outlast the 32 MB that a producer buffers.
 MIN_RUN_BYTES = 100 * MB
@@ -31,7 +30,7 @@ MIN_RUN_BYTES = 100 * MB
 # What a run may write to all replicas together. With more, the disk would be measured.
 MAX_RUN_BYTES = 3_000 * MB
 READ_BYTES = 2_000 * MB
-PACE, PACED_S = 3_000, 7
+PACE, PACED_S = 3_000, 5
 
 # A reader needs some intervals of its report, even at a small scale.
 MIN_READ_RECORDS = 200_000
@@ -45,8 +44,8 @@ class Load(NamedTuple):
     record_bytes: int
 
 
-ONE_PARTITION = Load("1 partition, 1 KB", 1, 1_000)
-MANY_PARTITIONS = Load("12 partitions, 200 bytes", 12, 200)
+ONE_PARTITION = Load("1 partition, 1 KB records", 1, 1_000)
+MANY_PARTITIONS = Load("12 partitions, 200-byte records", 12, 200)
 
 
 class System:
@@ -70,7 +69,7 @@ class System:
         until(lambda: not any(any(node.data.glob(f"{name}-*")) for node in self.nodes), WAIT_S, f"the end of {name}")
 
     def measure(self, run: Callable[[], Measurement]) -> Measurement:
-        """Run a tool, and add the processor time of the nodes to its result."""
+        """Run a tool, and add the CPU time of the nodes to its result."""
         start_s = sum(cpu_s(node.pid) for node in self.nodes)
         return run()._replace(broker_s=sum(cpu_s(node.pid) for node in self.nodes) - start_s)
 
@@ -108,28 +107,32 @@ class Pairing(NamedTuple):
     kind: type[Node]
 
 
-ALL_OURS, ALL_KAFKAS = Pairing(Broker, Broker), Pairing(StockKafka, StockKafka)
-OUR_BROKER, OUR_TOOL = Pairing(StockKafka, Broker), Pairing(Broker, StockKafka)
-
+ALL_KAFKAS = Pairing(tool_kind=StockKafka, kind=StockKafka)
 # Each of these is compared with Kafka's tool on Kafka's broker.
-QUESTIONS = {Table.BROKER: OUR_BROKER, Table.TOOLS: OUR_TOOL, Table.BOTH: ALL_OURS}
+PAIRINGS = {
+    Table.BROKER: Pairing(tool_kind=StockKafka, kind=Broker),
+    Table.TOOLS: Pairing(tool_kind=Broker, kind=StockKafka),
+}
 Systems = Mapping[type[Node], System]
 
 
 def single(bench: Bench) -> Iterator[Row]:
     systems = _start(bench, lambda kind: kind(bench.folder / kind.__name__, QUICK_DELETION))
-    yield from _written(bench, "one node", systems, {ONE_PARTITION: list(QUESTIONS), MANY_PARTITIONS: [Table.BROKER]})
-    yield from _read(bench, "one node", systems)
-    yield _latency(bench, "one node", systems)
+    tables = {ONE_PARTITION: list(PAIRINGS), MANY_PARTITIONS: [Table.BROKER]}
+    first_row, *other_rows = _written(bench, "1 broker", systems, tables)
+    yield first_row._replace(headline="Throughput of 1 broker under Kafka's producer: 1 partition, 1 KB records")
+    yield from other_rows
+    yield from _read(bench, "1 broker", systems)
+    yield _latency(bench, "1 broker", systems)
     ours, theirs = ([resident_mb(system.nodes[0].pid)] for system in systems.values())
-    yield Row("one node: memory after these runs", "MB", (ours, theirs), table=Table.BROKER, headline=True)
+    what = "Memory of a broker after the throughput tests"
+    yield Row(what, "MB", (ours, theirs), table=Table.BROKER, headline=what)
 
 
 def cluster(bench: Bench) -> Iterator[Row]:
     systems = _start(bench, lambda kind: Trio(kind, bench.folder / kind.__name__, QUICK_DELETION))
-    tables = {ONE_PARTITION: [Table.BROKER, Table.BOTH], MANY_PARTITIONS: [Table.BROKER]}
-    yield from _written(bench, "three nodes", systems, tables)
-    yield _latency(bench, "three nodes", systems)
+    yield from _written(bench, "3 brokers", systems, {ONE_PARTITION: [Table.BROKER]})
+    yield _latency(bench, "3 brokers", systems)
 
 
 def _start(bench: Bench, new_cluster: Callable[[type[Node]], Node | Trio]) -> Systems:
@@ -138,11 +141,11 @@ def _start(bench: Bench, new_cluster: Callable[[type[Node]], Node | Trio]) -> Sy
 
 
 def _written(bench: Bench, size: str, systems: Systems, tables: Mapping[Load, Sequence[Table]]) -> Iterator[Row]:
-    """Warm the systems up with all loads, then measure each load for the questions of its tables."""
+    """Warm the systems up with all loads, then measure each load for its tables."""
     writers = {
         (load, pairing): Writer(bench, systems[pairing.tool_kind].tool, systems[pairing.kind], load)
         for load in tables
-        for pairing in (*(QUESTIONS[table] for table in tables[load]), ALL_KAFKAS)
+        for pairing in (*(PAIRINGS[table] for table in tables[load]), ALL_KAFKAS)
     }
 
     # The first runs are short. Kafka's tool then loads both systems for whole runs.
@@ -153,7 +156,8 @@ def _written(bench: Bench, size: str, systems: Systems, tables: Mapping[Load, Se
     runs = in_turns(bench.rounds, {key: writer.measure for key, writer in writers.items()})
     for load in tables:
         for table in tables[load]:
-            yield _rate(f"{size}: written, {load.name}", table, runs[load, QUESTIONS[table]], runs[load, ALL_KAFKAS])
+            what = f"Producer throughput, {size}, {load.name}"
+            yield _rate(what, table, runs[load, PAIRINGS[table]], runs[load, ALL_KAFKAS])
 
 
 def _read(bench: Bench, size: str, systems: Systems) -> Iterator[Row]:
@@ -170,14 +174,14 @@ def _read(bench: Bench, size: str, systems: Systems) -> Iterator[Row]:
             tools.produce(tools.ours, system.bootstrap, topics[kind], records, DEFAULTS)
             read(StockKafka, kind)
         level(0)
-        pairings = (*QUESTIONS.values(), ALL_KAFKAS)
+        pairings = (*PAIRINGS.values(), ALL_KAFKAS)
         runs = in_turns(bench.rounds, {pairing: partial(read, *pairing) for pairing in pairings})
-    for table, pairing in QUESTIONS.items():
-        yield _rate(f"{size}: read, {load.name}", table, runs[pairing], runs[ALL_KAFKAS])
+    for table, pairing in PAIRINGS.items():
+        yield _rate(f"Consumer throughput, {size}, {load.name}", table, runs[pairing], runs[ALL_KAFKAS])
 
 
 def _rate(what: str, table: Table, ours: Sequence[Measurement], theirs: Sequence[Measurement]) -> Row:
-    return speeds(what, (ours, theirs))._replace(table=table, headline=table is not Table.TOOLS)
+    return speeds(what, (ours, theirs))._replace(table=table)
 
 
 def _latency(bench: Bench, size: str, systems: Systems) -> Row:
@@ -191,4 +195,4 @@ def _latency(bench: Bench, size: str, systems: Systems) -> Row:
 
     # Kafka's tool prints whole milliseconds.
     p99_ms = each(runs, lambda run: max(run.p99_ms, 1.0))
-    return Row(f"{size}: 99th percentile at {PACE:,} records/s", "ms", p99_ms, table=Table.BROKER, headline=True)
+    return Row(f"p99 produce latency, {size}, {PACE:,} records/s", "ms", p99_ms, table=Table.BROKER)

@@ -4,6 +4,7 @@ The tests elsewhere start it with less memory and a lazier compiler, for quicker
 that.
 """
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -17,6 +18,8 @@ JVM = (
     "-XX:InitiatingHeapOccupancyPercent=35",
     "-XX:+ExplicitGCInvokesConcurrent",
     "-Djava.awt.headless=true",
+    # Not from Kafka's scripts: the CPU time of a compiler thread can be read only while the thread exists.
+    "-XX:-UseDynamicNumberOfCompilerThreads",
 )
 BROKER_HEAP, TOOL_HEAP = ("-Xmx1G", "-Xms1G"), ("-Xmx512M",)
 
@@ -32,29 +35,46 @@ def tool_command(name: str, *args: str) -> list[str]:
     return [*_tool_java(kafka.TOOLS[name]), *args]
 
 
-class WarmTools:
-    """Kafka's tools, one after the other in one JVM. A new JVM spends its first ten seconds compiling them."""
+class JavaProgram:
+    """A Java source file of this directory that reads commands: one on each line, with tabs between its words.
 
-    _END = "The tool has ended."
+    Its first argument is the line that it prints when a command has ended.
+    """
 
-    def __init__(self) -> None:
-        command = [*_tool_java(str(Path(__file__).with_name("RepeatTools.java"))), self._END]
+    _END = "The command has ended."
+
+    def __init__(self, source: str, *args: str) -> None:
+        command = [*_tool_java(str(Path(__file__).with_name(source))), self._END, *args]
         pipe = subprocess.PIPE
         self._java = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT, text=True)
+        self.pid = self._java.pid
 
-    def run(self, name: str, *args: str) -> tuple[str, float]:
-        """What a tool printed, and the processor seconds that it took. Raises RuntimeError if it fails."""
-        start_s, lines = cpu_s(self._java.pid), []
-        print(kafka.TOOLS[name], *args, sep="\t", file=self._java.stdin, flush=True)
+    def command(self, *words: object) -> str:
+        """Run a command, and return what it printed. Raises RuntimeError if it fails."""
+        print(*words, sep="\t", file=self._java.stdin, flush=True)
+        lines = []
         for line in self._java.stdout:
             if line.rstrip() == self._END:
-                return "".join(lines), cpu_s(self._java.pid) - start_s
+                return "".join(lines)
             lines.append(line)
-        raise RuntimeError(f"{name} {' '.join(args)}: exit {self._java.wait()}\n{''.join(lines)[-2000:]}")
+        raise RuntimeError(f"{' '.join(map(str, words))}: exit {self._java.wait()}\n{''.join(lines)[-2000:]}")
 
     def close(self) -> None:
         self._java.kill()
         self._java.communicate()
+
+
+class WarmTools(JavaProgram):
+    """Kafka's tools, one after the other in one JVM. A new JVM spends its first ten seconds compiling them."""
+
+    def __init__(self) -> None:
+        super().__init__("RepeatTools.java")
+
+    def run(self, name: str, *args: str, stdin: Path | None = None, stdout: Path | None = None) -> tuple[str, float]:
+        """What a tool printed, and the CPU seconds that it took. Raises RuntimeError if it fails."""
+        start_s = cpu_s(self.pid)
+        text = self.command(stdin or os.devnull, stdout or "-", kafka.TOOLS[name], *args)
+        return text, cpu_s(self.pid) - start_s
 
 
 def _tool_java(program: str) -> list[str]:

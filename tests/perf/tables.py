@@ -4,6 +4,7 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
+from operator import attrgetter
 from statistics import median
 from typing import Self
 
@@ -12,6 +13,7 @@ from tests.perf.bench import Row, Table
 # A generated block begins with a comment that names it. The README has only one, which is named "begin".
 BLOCK = re.compile(r"(<!-- bench-page: (?!end )(\w+) -->\n).*?(<!-- bench-page: end -->)", re.DOTALL)
 HEADLINES = "begin"
+CPU_TABLES = (Table.BROKER_CPU, Table.TOOL_CPU)
 
 
 @dataclass
@@ -72,21 +74,31 @@ def _table(table: Table, rows: Sequence[Row]) -> str:
     if not rows:
         return "Not measured in this run."
     if table is Table.PLANNER:
-        return _markdown(("cluster", "time", "plan"), ((row.what, *_figures(row), row.note) for row in rows))
-    cells = ((row.what, *_figures(row), _ratio(row), _spread(row)) for row in rows)
-    return _markdown(("", *table.columns, "ratio", "ratios of the rounds"), cells)
+        return _markdown(("Cluster", "CPU time", "Plan"), ((row.what, *_figures(row), row.note) for row in rows))
+    if table in CPU_TABLES:
+        return _markdown(("Load", *table.columns, "Ratio", "kcli, compiled", "Ratio, compiled"), map(_cpu_cells, rows))
+    cells = ((row.what, *_figures(row), _ratio_and_spread(row)) for row in rows)
+    return _markdown(("Benchmark", *table.columns, "Ratio"), cells)
+
+
+def _cpu_cells(row: Row) -> Sequence[str]:
+    label = f"{row.what} ({row.note})" if row.note else row.what
+    compiled = row.of_compiled_build
+    compiled_cells = (_figures(compiled)[0], _ratio_and_spread(compiled)) if row.compiled else ("not measured", "")
+    return label, *_figures(row), _ratio_and_spread(row), *compiled_cells
 
 
 def _headlines(run: Run) -> str:
-    """The rows that are marked as headlines, and all in which we are behind."""
-    cells = []
-    for table in Table:
-        rows = [row for row in run.rows_of(table) if row.headline or _is_behind(row)]
-        if rows:
-            cells.append((f"**{table.question}**", "", "", ""))
-            cells += [(row.what, *_figures(row), _ratio(row)) for row in rows]
+    """The rows that have a headline, and a load in which kcli is behind: the broker's worst, or else the tools'."""
+    rows = [row for table in Table for row in run.rows_of(table) if row.headline]
+    for table in CPU_TABLES:
+        worst = min(filter(_is_behind, run.rows_of(table)), key=attrgetter("ratio"), default=None)
+        if worst:
+            rows.append(worst._replace(headline=f"{table.subject}: {worst.what}"))
+            break
+    titles = ("Benchmark", "kcli", "Apache Kafka", "Ratio (above 1: kcli is better)")
     warning = f"\n\nNot measured: {', '.join(run.missing)}." if run.missing else ""
-    return _markdown(("", "ours", "theirs", "ratio"), cells) + warning
+    return _markdown(titles, ((row.headline, *_figures(row), _ratio(row)) for row in rows)) + warning
 
 
 def _is_behind(row: Row) -> bool:
@@ -101,8 +113,9 @@ def _ratio(row: Row) -> str:
     return f"**{_number(row.ratio)}x**" if _is_behind(row) else f"{_number(row.ratio)}x"
 
 
-def _spread(row: Row) -> str:
-    return " to ".join(map(_number, row.spread)) if len(row.figures[0]) > 1 else ""
+def _ratio_and_spread(row: Row) -> str:
+    has_rounds = len(row.figures[0]) > 1
+    return f"{_ratio(row)} ({' to '.join(map(_number, row.spread))})" if has_rounds else _ratio(row)
 
 
 def _number(value: float) -> str:
