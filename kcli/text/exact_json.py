@@ -9,6 +9,7 @@ from kcli.text.json_value import JsonValue
 # A double may not hold a number of 16 characters. Searching for them in this way is much faster than with `re`.
 _DIGITS_TO_ZEROS = bytes.maketrans(b"123456789.", b"0000000000")
 _LONG_NUMBER = b"0" * 16
+_EXACT_TYPES = frozenset({str, int, bool, type(None)})  # orjson returns a float for an integer of more than 64 bits
 
 
 class LongFraction(float):
@@ -25,6 +26,8 @@ class LongFraction(float):
 def loads(text: bytes) -> JsonValue:
     """Parse JSON without rounding long numbers. Raises ValueError."""
     value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
+    if isinstance(value, dict) and _EXACT_TYPES.issuperset(map(type, value.values())):
+        return value
     if _LONG_NUMBER in text.translate(_DIGITS_TO_ZEROS):
         try:
             value = json.loads(text, parse_float=_fraction)

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
-from kcli.client.pipeline.encoding import Batch
+from kcli.client.pipeline.encoding import Batch, RecordChunk
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
 from kcli.client.producer.producer import Producer
@@ -239,7 +239,7 @@ class LineSender:
                 producer.flush()
                 if self._failed:  # the first failure ends the run
                     return
-        elif lines and (chunk := self._lines.parse_together(lines)):
+        elif lines and (chunk := self._lines.parse_together(lines)) and self._has_partitions(producer, chunk):
             self._line_number += len(lines)
             producer.send_chunk(self._topic, chunk)
         else:
@@ -264,6 +264,10 @@ class LineSender:
                 producer.send_chunk(self._topic, plan.to_chunk(records))
             raise
         producer.send_chunk(self._topic, plan.to_chunk(records))
+
+    def _has_partitions(self, producer: Producer, chunk: RecordChunk) -> bool:
+        """Whether the topic has all partitions that the records specify."""
+        return max(filter(None, chunk.partitions), default=0) < producer.partitions(self._topic)
 
     def _has_partition(self, producer: Producer, partition: int | None) -> bool:
         """Whether the topic has the partition of a line. If not, the line is rejected."""

@@ -50,17 +50,11 @@ class ParsedRecord(NamedTuple):
 
 
 def to_chunk(records: Sequence[ParsedRecord]) -> RecordChunk:
-    """The same records in columns, without those columns that no record uses."""
+    """The same records in columns."""
     if not records:
         return RecordChunk(())
     keys, values, headers, partitions, timestamps_ms, *_ = zip(*records, strict=True)
-    return RecordChunk(
-        values=values,
-        keys=() if keys.count(None) == len(keys) else keys,
-        headers=headers if any(headers) else (),
-        timestamps_ms=() if timestamps_ms.count(None) == len(timestamps_ms) else timestamps_ms,
-        partitions=() if partitions.count(None) == len(partitions) else partitions,
-    )
+    return RecordChunk(values=values, keys=keys, headers=headers, timestamps_ms=timestamps_ms, partitions=partitions)
 
 
 class RecordParser:
@@ -242,8 +236,18 @@ class FixedPartsParser:
             partition=record.partition if self._partition is None else self._partition,
         )
 
-    def parse_together(self, lines: Sequence[bytes]) -> None:
-        return None
+    def parse_together(self, lines: Sequence[bytes]) -> RecordChunk | None:
+        chunk = self._parser.parse_together(lines)
+        if chunk is None:
+            return None
+        count = len(lines)
+        headers = [(*own, *self._headers) for own in chunk.headers] or [self._headers] * count
+        return chunk._replace(
+            keys=chunk.keys if self._key is None else [self._key] * count,
+            values=[None] * count if self._is_null else chunk.values,
+            headers=headers,
+            partitions=chunk.partitions if self._partition is None else [self._partition] * count,
+        )
 
 
 def _typed_header(text: str) -> tuple[str, bytes]:

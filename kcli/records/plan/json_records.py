@@ -12,12 +12,13 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
+from kcli.client.pipeline.encoding import RecordChunk
 from kcli.errors import Failure
 from kcli.records.plan.console import Headers, ParsedRecord, PrintedPart
 from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text import exact_json
 from kcli.text.json_value import JsonValue
-from kcli.text.parse_timestamps import LAST_LIKELY_MS, doubtful_number
+from kcli.text.parse_timestamps import LAST_LIKELY_MS, DoubtfulNumber, doubtful_number
 
 # Fields that the consumer prints, and that do not become part of the new record.
 IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count", "key_schema", "value_schema"})
@@ -25,6 +26,7 @@ _BASE64 = {"key": "key_base64", "value": "value_base64"}
 _DECODED = {"key": "key_decoded", "value": "value_decoded"}
 _CONTENTS = ["key", "value", *_BASE64.values(), *_DECODED.values()]
 FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
+_FIELDS_WITHOUT_SCHEMA = (FIELDS | IGNORED) - {"key_schema", "value_schema", *_DECODED.values()}
 SKIP_ADVICE = "--skip-message-on-error skips invalid lines."
 _NO_TIMESTAMP = -1
 _MAX_INT, _MAX_LONG = (1 << 31) - 1, (1 << 63) - 1
@@ -47,16 +49,13 @@ class JsonRecordParser:
         self.splitter = LineSplitter(None)
         self._keeps_partitions, self._encoded = keeps_partitions, encoded
         self._has_doubted_timestamp = False
-        self._valid_names: set[str] | None = None  # of the last line; most lines have the same fields
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """The record of a line, or None if the line is empty. Raises Failure if it is no record."""
         fields = _json_object(line, number)
         if fields is None:
             return None
-        if fields.keys() != self._valid_names:
-            _check_names(fields, number)
-            self._valid_names = set(fields)
+        _check_names(fields, number)
         timestamp_ms = _timestamp(fields, number)
         record = ParsedRecord(
             self._part(fields, "key", number),
@@ -65,21 +64,51 @@ class JsonRecordParser:
             _number(fields, "partition", _MAX_INT, number) if self._keeps_partitions else None,
             timestamp_ms,
             self._printed_parts(fields, number) if self._encoded else {},
-            () if timestamp_ms is None or _is_printed(fields) else self._timestamp_warnings(timestamp_ms, number),
+            self._timestamp_warnings(fields, timestamp_ms, number),
         )
         if self._check_schemas and ("key_schema" in fields or "value_schema" in fields):
             return record._replace(warnings=(*record.warnings, *self._check_schemas(record, fields, number)))
         return record
 
-    def parse_together(self, lines: Sequence[bytes]) -> None:
-        return None
+    def parse_together(self, lines: Sequence[bytes]) -> RecordChunk | None:
+        if self._encoded:
+            return None
+        try:
+            rows = [row for row in map(exact_json.loads, lines) if isinstance(row, dict) and _has_value(row)]
+            names = set[str]().union(*rows)
+            if len(rows) < len(lines) or not names <= _FIELDS_WITHOUT_SCHEMA:
+                return None
+            chunk = self._columns(rows, names)
+        except (ValueError, Failure):
+            return None  # `parse` skips an empty line, and reports an invalid one with its number
+        has_warning = any(map(self._doubt, rows, chunk.timestamps_ms))
+        return None if has_warning else chunk
+
+    def _columns(self, rows: list[dict[str, JsonValue]], names: set[str]) -> RecordChunk:
+        """The records of lines that have only fields with these names. Raises Failure, without a line's number."""
+        has_partitions = self._keeps_partitions and "partition" in names
+        return RecordChunk(
+            values=[_content(row, "value", 0) for row in rows],
+            keys=[_content(row, "key", 0) for row in rows] if names & {"key", "key_base64"} else (),
+            headers=[_headers(row.get("headers"), 0) for row in rows] if "headers" in names else (),
+            timestamps_ms=[_timestamp(row, 0) for row in rows] if names & {"timestamp", "offset"} else (),
+            partitions=[_number(row, "partition", _MAX_INT, 0) for row in rows] if has_partitions else (),
+        )
 
     def _printed_parts(self, fields: Mapping[str, JsonValue], number: int) -> dict[str, PrintedPart]:
         return {name: _printed_part(fields, name, number) for name in self._encoded if _DECODED[name] in fields}
 
-    def _timestamp_warnings(self, timestamp_ms: int, number: int) -> tuple[str, ...]:
-        doubt = None if self._has_doubted_timestamp else doubtful_number(timestamp_ms)
-        if doubt is None:
+    def _doubt(self, fields: Mapping[str, JsonValue], timestamp_ms: int | None) -> DoubtfulNumber | None:
+        """Why the timestamp of a line is probably a mistake, if that deserves a warning."""
+        if timestamp_ms is None or self._has_doubted_timestamp or _is_printed(fields):
+            return None
+        return doubtful_number(timestamp_ms)
+
+    def _timestamp_warnings(
+        self, fields: Mapping[str, JsonValue], timestamp_ms: int | None, number: int
+    ) -> tuple[str, ...]:
+        doubt = self._doubt(fields, timestamp_ms)
+        if doubt is None or timestamp_ms is None:
             return ()
         self._has_doubted_timestamp = True
         advice = "The topic's retention may soon delete such records. Timestamps must be in milliseconds, not seconds."
@@ -124,8 +153,12 @@ def _check_names(fields: Mapping[str, JsonValue], number: int) -> None:
         raise Failure(f"Line {number} has neither a key nor a value", advice)
     if unknown := sorted(fields.keys() - FIELDS - IGNORED):
         raise _invalid(number, f"has the unknown field '{unknown[0]}'")
-    if not fields.keys() & {"value", "value_base64", "value_decoded"}:
+    if not _has_value(fields):
         raise _invalid(number, 'has no value: write "value": null for a tombstone')
+
+
+def _has_value(fields: Mapping[str, JsonValue]) -> bool:
+    return "value" in fields or "value_base64" in fields or "value_decoded" in fields
 
 
 def _printed_part(fields: Mapping[str, Any], name: str, number: int) -> PrintedPart:

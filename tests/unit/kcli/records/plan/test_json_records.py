@@ -1,11 +1,15 @@
 """Records as lines of JSON: what console-consumer prints, console-producer reads."""
 
+import json
+import random
+from itertools import zip_longest
+
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kcli.errors import Failure
-from kcli.records.plan.console import ParsedRecord
+from kcli.records.plan.console import FixedPartsParser, LineParser, ParsedRecord
 from kcli.records.plan.json_records import JsonRecordParser
 from kcli.records.render.console import Json
 from kcli_protocol.records.batch import Record
@@ -115,3 +119,54 @@ def test_a_value_is_its_bytes_unless_it_will_be_encoded(line: bytes, as_bytes: b
 def test_a_line_without_bytes_is_refused(line: str, problem: str) -> None:
     with pytest.raises(Failure, match=problem):
         parse(line)
+
+
+# For each field: contents that are valid, and one that is rare since it is invalid or gets a warning.
+CONTENTS = {
+    "key": ([None, "", "ann", 7], None),
+    "key_base64": ([None], "AP8="),
+    "value": ([None, "ä", {"id": 10**20 + 1}, 10**20 + 1, 1.5], None),
+    "value_base64": ([None], "?"),
+    "headers": ([None, [], {"a": "b"}, [{"key": "a", "value_base64": "AP8="}]], 1),
+    "partition": ([None, 0, "3"], -1),
+    "timestamp": ([None, 1769860800000], 1769860800),
+    "offset": ([5], 5),
+}
+
+
+def random_line(rng: random.Random) -> bytes:
+    if rng.random() < 0.05:
+        return rng.choice([b"", b"[]", b"{", b"{}", b'{"value":1,"other":2}', b'{"value_decoded":1}'])
+    names = [name for name in CONTENTS if rng.random() < (0.97 if name == "value" else 0.3)]
+    fields = {name: rng.choice(CONTENTS[name][0]) if rng.random() < 0.9 else CONTENTS[name][1] for name in names}
+    return json.dumps(fields).encode()
+
+
+@pytest.mark.parametrize("keeps_partitions", [True, False])
+@pytest.mark.parametrize("has_fixed_parts", [True, False])
+def test_lines_give_the_same_records_together_as_one_by_one(keeps_partitions: bool, has_fixed_parts: bool) -> None:
+    """Lines that are empty or invalid, or get a warning, are left to `parse`, and no others."""
+    rng = random.Random(1)
+    for _ in range(300):
+        lines = [random_line(rng) for _ in range(rng.randint(1, 3))]
+        parser: LineParser = JsonRecordParser(keeps_partitions=keeps_partitions)
+        if has_fixed_parts:
+            parser = FixedPartsParser(parser, rng.choice([None, "k"]), ["a=1"], partition=rng.choice([None, 0]))
+        chunk = parser.parse_together(lines)
+        try:
+            records = [parser.parse(line, 1) for line in lines]
+        except Failure:
+            records = [None]
+        if all(record and not record.warnings for record in records):
+            assert chunk, lines
+            assert records == [
+                ParsedRecord(key, value, headers or (), partition, timestamp_ms)
+                for value, key, headers, timestamp_ms, partition in zip_longest(*chunk)
+            ]
+        else:
+            assert chunk is None, lines
+
+
+@pytest.mark.parametrize("number", [b"18446744073709551617", b"-9223372036854775809", b"0.12345678901234567891"])
+def test_a_long_number_keeps_its_digits(number: bytes) -> None:
+    assert JsonRecordParser().parse(b'{"key":"k","value":%b}' % number, 1) == ParsedRecord(b"k", number, ())
