@@ -1,11 +1,11 @@
 """Encodes record batches (magic 2): records when they are added, the header when the batch is sent.
 
-Records arrive in chunks. Their keys, values and headers are encoded first (`RecordChunk.contents`), and the fields that
-depend on a record's batch when it is added to one.
+Records arrive in chunks. A record's key, value and headers are encoded first (`RecordChunk.contents`), and the
+fields that depend on its batch when it is added to one.
 
 Most records of a command line have no key and no headers. `OpenBatch.add_values` encodes thousands of them from tables:
 in one list, every fourth element is a value, and the three before it are bytes that many records share. A thousand
-values of 100 bytes take 0.02 ms this way, and 0.6 ms one by one.
+values of 100 bytes take 0.02 ms this way, and 0.7 ms one by one.
 Source: KIP-98.
 """
 
@@ -45,9 +45,8 @@ class RecordChunk(NamedTuple):
     timestamps_ms: Sequence[int | None] = ()
     partitions: Sequence[int | None] = ()
 
-    def contents(self) -> list[bytes]:
-        """The key, the value and the headers of each record, encoded."""
-        contents: list[bytes] = []
+    def contents(self) -> Iterator[bytes]:
+        """The encoded key, value and headers of each record. They come one by one: records may share large fields."""
         previous_headers: Headers = ()
         encoded_headers = NO_HEADERS
         columns = self.keys or repeat(None), self.values, self.headers or repeat(())
@@ -55,8 +54,7 @@ class RecordChunk(NamedTuple):
             if headers is not previous_headers:
                 previous_headers = headers
                 encoded_headers = header_list(headers)
-            contents.append(record_content(key, value, encoded_headers))
-        return contents
+            yield record_content(key, value, encoded_headers)
 
 
 class Batch(NamedTuple):

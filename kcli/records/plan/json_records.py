@@ -18,7 +18,8 @@ from kcli.records.plan.console import Headers, ParsedRecord, PrintedPart
 from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text import exact_json
 from kcli.text.json_value import JsonValue
-from kcli.text.parse_timestamps import LAST_LIKELY_MS, DoubtfulNumber, doubtful_number
+from kcli.text.parse_timestamps import LAST_LIKELY_MS, doubtful_number
+from kcli.text.typed_timestamp import DoubtfulNumber
 
 # Fields that the consumer prints, and that do not become part of the new record.
 IGNORED = frozenset({"topic", "offset", "timestamp_type", "delivery_count", "key_schema", "value_schema"})

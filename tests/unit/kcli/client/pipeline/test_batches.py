@@ -296,6 +296,12 @@ def test_the_limit_of_a_request_counts_as_kafkas_producer_does() -> None:
     assert encoding.max_encoded_size(None, bytes(2_000_000), ()) == 2_000_088
 
 
+def test_a_header_counts_with_its_encoded_size() -> None:
+    """As in Kafka's DefaultRecord.sizeOf: one byte for each of its two lengths."""
+    without_headers = encoding.max_encoded_size(None, b"", ())
+    assert encoding.max_encoded_size(None, b"", [("ab", b"cde")]) == without_headers + 7
+
+
 def test_a_header_is_read_as_it_was_written() -> None:
     batch = values_batch([b"a", b"b"], later=3)
     head = block(raw(batch, (7, 3, 42))).head

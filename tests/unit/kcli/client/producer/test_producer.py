@@ -2,6 +2,7 @@
 
 import random
 import time
+import tracemalloc
 from collections.abc import Callable
 from functools import partial
 from itertools import count, zip_longest
@@ -438,6 +439,21 @@ def test_the_buffer_has_a_limit() -> None:
         pytest.raises(Failure, match="Failed to allocate 200 bytes within the configured max blocking time 50 ms"),
     ):
         producer.producer.send_chunk("t", RecordChunk(VALUES))
+
+
+def test_records_that_share_a_large_header_are_encoded_only_as_the_buffer_has_room() -> None:
+    settings = {"buffer_memory": "200000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
+    chunk = RecordChunk(VALUES, headers=[[("h", bytes(100_000))]] * len(VALUES))
+    with LogCluster({"t": 1}, troubles=[STALL] * 1000) as cluster, sender(cluster, **settings) as producer:
+        producer.producer.partitions("t")
+        tracemalloc.start()
+        try:
+            with pytest.raises(Failure, match="Failed to allocate"):
+                producer.producer.send_chunk("t", chunk)
+            _, peak_bytes = tracemalloc.get_traced_memory()
+        finally:
+            tracemalloc.stop()
+    assert peak_bytes < 20_000_000  # half of the chunk
 
 
 def test_a_small_buffer_is_enough() -> None:

@@ -204,4 +204,4 @@ def test_lines_give_the_same_records_together_as_one_by_one(
         with pytest.raises(Failure, match="No key separator"):
             parsed(b"\n".join(lines), properties | null)
     else:
-        assert chunk.contents() == to_chunk(parsed(b"\n".join(lines), properties | null)).contents()
+        assert [*chunk.contents()] == [*to_chunk(parsed(b"\n".join(lines), properties | null)).contents()]
