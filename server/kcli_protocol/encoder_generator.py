@@ -57,6 +57,9 @@ def _struct(source: Source, struct: Struct, message: str, out: str, depth: int) 
 def _tags(source: Source, struct: Struct, message: str, out: str, depth: int) -> None:
     """Generate code for tagged fields. Each is encoded separately, as its size and the number of fields come first."""
     tags, part = source.fresh("g"), source.fresh("o")
+    conditions = [f"({_differs(source, field, f'{message}.{field.name}')})" for field in struct.tagged]
+    source.add(depth, f"if not ({' or '.join(conditions)}):", f"    {out}.append(0)", "else:")
+    depth += 1
     source.add(depth, f"{tags} = []")
     for field in struct.tagged:
         value = source.fresh("v")
@@ -171,8 +174,8 @@ def _numbers(source: Source, kind: str, value: str, run: Run, compact: bool, dep
 
 def _records(source: Source, value: str, run: Run, compact: bool, depth: int) -> None:
     size, part = source.fresh("n"), source.fresh("p")
-    source.add(depth, f"if not isinstance({value}, list): {value} = ({value},)")
-    source.add(depth, f"{size} = sum(map(len, {value}))")
+    source.add(depth, f"if isinstance({value}, list): {size} = sum(map(len, {value}))")
+    source.add(depth, f"else: {size}, {value} = len({value}), ({value},)")
     _length(run, size, compact, "i", depth)
     copy = f"for {part} in {value}: {run.out} += {part}"
     if source.scatters and run.out == "out":

@@ -32,6 +32,8 @@ def uvarint(value: int) -> bytes:
     """Write an unsigned varint; `value` is from 0 to 2**32 - 1."""
     if value < 128:
         return UVARINTS[value]
+    if value < 1 << 14:
+        return bytes((value & 127 | 128, value >> 7))
     out = bytearray()
     while value > 127:
         out.append(value & 127 | 128)
@@ -45,6 +47,8 @@ def rest_of_uvarint(buffer: Buffer, at: int, first: int) -> tuple[int, int]:
 
     raises IndexError at the end of the buffer, and Malformed past 32 bits
     """
+    if buffer[at] < 128:  # up to 16 KB, as most batches
+        return first & 127 | buffer[at] << 7, at + 1
     value, shift = first & 127, 7
     while True:
         byte = buffer[at]

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from statistics import median, quantiles
-from time import perf_counter, sleep
+from time import sleep
 from typing import NamedTuple
 
 from tests.perf import tools
@@ -24,7 +24,6 @@ from tests.support.clients import create_topic
 from tests.support.nodes import Node
 
 WRITTEN, READ, REPLICATED = 400_000, 400_000, 200_000  # records
-IDLE_TOPICS, IDLE_PARTITIONS, IDLE_S = 300, 10, 10
 SETTLED_S = 3
 TO_READ = "to-read"
 AS_IT_IS = ""
@@ -41,9 +40,9 @@ class Cluster(NamedTuple):
         threads = [thread for node in self.nodes for thread in Path(f"/proc/{node.pid}/task").iterdir()]
         return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
 
-    def create(self, *names: str, partitions: int = 1) -> None:
+    def create(self, *names: str) -> None:
         for name in names:
-            create_topic(self.bootstrap, name, partitions, len(self.nodes))
+            create_topic(self.bootstrap, name, 1, len(self.nodes))
 
 
 class Work(NamedTuple):
@@ -92,18 +91,6 @@ def _librdkafka(cluster: Cluster, count: int) -> float:
     return fetch(cluster.nodes[0], TO_READ, count).seconds
 
 
-def many(cluster: Cluster, scale: float) -> None:
-    cluster.create(*(f"t{number}" for number in range(IDLE_TOPICS)), partitions=IDLE_PARTITIONS)
-
-
-def idle(cluster: Cluster, scale: float) -> Figures:
-    """Do nothing, with many partitions that others follow."""
-    start, began = cluster.cpu_s, perf_counter()
-    sleep(IDLE_S)
-    spent_ms = (cluster.cpu_s - start) * 1000
-    return {f"{IDLE_TOPICS * IDLE_PARTITIONS} idle partitions: CPU ms/s": spent_ms / (perf_counter() - began)}
-
-
 def _gb(records: int) -> float:
     return records * RECORD_BYTES / 1e9
 
@@ -112,7 +99,6 @@ WORKS = {
     "write": Work(("produce",), 1, write),
     "read": Work(("consumer-fetch",), 1, read, fill),
     "replicate": Work(("follower-fetch", "fetch-from-leader"), 3, write),
-    "idle": Work(("idle-partitions",), 3, idle, many),
 }
 
 

@@ -31,7 +31,6 @@ from kcli_protocol.messages.create_topics import CreatableTopic, CreatableTopicC
 from kcli_protocol.records import batch, build
 from kcli_server.broker.topics.internal_topics import topic_definition
 from kcli_server.groups.offset_store import StoredOffset, offset_record
-from kcli_server.log.appendable_log import CheckedBatch
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from kcli_server.metadata.controller.topics import DEFAULT
 from kcli_server.metadata.snapshot_records import image_records
@@ -42,7 +41,6 @@ from kcli_server.system_ports import SystemClock, SystemRng
 CHECKPOINT_BYTES = 1 << 30  # after a crash, at most about so much has to be read again
 OFFSETS_PER_BATCH = 100  # with their metadata of up to 4 kB each, they fit into a batch
 MAX_EMPTY_BATCHES = 100  # that are skipped in the search for the last record
-_NOT_PLAIN = batch.CONTROL | batch.TRANSACTIONAL
 
 
 class TopicDefinition(NamedTuple):
@@ -250,14 +248,11 @@ class StoppedCluster:
     def append(self, key: TopicPartition, batches: Buffer, verified: Sequence[batch.Header] = ()) -> None:
         """Append whole batches with their own offsets and leader epochs, as a follower does.
 
-        verified  the headers of all batches, if the caller has checked their CRCs: that saves half of the time
+        verified  the headers of all batches, if the caller has checked their CRCs
         """
         log, now_ms = self._writable[key], self._clock.timestamp_ms()
         with self._changing_logs():
-            if checked := _continuation(log, verified):
-                log.append_checked(memoryview(batches), checked, now_ms)
-            else:
-                log.append_as_follower(batches, now_ms)
+            log.append_as_follower(batches, now_ms, verified=verified)
             log.hw = log.leo
             self._syncs.after_append(log)
             self._bytes_since_checkpoint += len(batches)
@@ -285,15 +280,3 @@ class StoppedCluster:
                 data = build.build(records[first : first + OFFSETS_PER_BATCH])
                 log.append(data, self.leader_epoch(key), now_ms, origin=AppendOrigin.COORDINATOR)
             log.hw = log.leo
-
-
-def _continuation(log: PartitionLog, heads: Sequence[batch.Header]) -> list[CheckedBatch]:
-    """The batches for `append_checked`; none if they have a gap, a new epoch or a transaction."""
-    checked, position, next_offset, epoch = [], 0, log.leo, log.epochs.latest
-    for head in heads:
-        if head.base_offset != next_offset or head.partition_leader_epoch != epoch or head.attributes & _NOT_PLAIN:
-            return []
-        size, next_offset = head.size, head.next_offset
-        checked.append((position, size, next_offset - 1, head))
-        position += size
-    return checked

@@ -1,8 +1,8 @@
 """Record batches (magic 2) as bytes: the 61-byte header, and the size of the batch.
 
-Brokers do not decode the records of most batches. `batch_validation` checks batches of clients, and `verify` those that
-a broker has written. `stamp` sets the base offset and the partition leader epoch, which the CRC does not cover.
-`record_validation` checks the records inside; the log decides for which batches.
+`batch_validation` checks batches of clients, and `verify` those that a broker has written. `stamp` sets the base offset
+and the partition leader epoch, which the CRC does not cover.
+`record_validation` checks the records inside the batches of clients.
 
 Offsets are inclusive (`last_`) or exclusive (`next_`); positions are bytes in the given buffer.
 Source: KIP-98 (format), KIP-534 (delete horizon).
@@ -20,6 +20,7 @@ HEADER_SIZE = 61
 MAGIC = 2
 LENGTH_END = 12  # batch_length is the number of bytes after itself
 CRC_FROM = 21  # the CRC covers everything from `attributes` on
+ATTRIBUTES_AT = 22  # their low byte, which has all flags
 MIN_BATCH_LENGTH = HEADER_SIZE - LENGTH_END
 
 CODEC_MASK, APPEND_TIME, TRANSACTIONAL, CONTROL, DELETE_HORIZON = 0x07, 0x08, 0x10, 0x20, 0x40
@@ -30,9 +31,7 @@ NO_PRODUCER_ID = -1
 MAX_SEQUENCE = 0x7FFFFFFF
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
-_unpack = _HEADER.unpack_from
-# The fields of a client's batch without base offset and leader epoch, which the leader sets.
-sent_fields = struct.Struct(">8xi4xbIhiqqqhii").unpack_from
+header_fields = _HEADER.unpack_from
 _BASE_AND_LENGTH = struct.Struct(">qi").unpack_from
 _put_base = struct.Struct(">q").pack_into
 _put_epoch = struct.Struct(">i").pack_into
@@ -102,7 +101,7 @@ class Header(NamedTuple):
         return (self.base_sequence + self.last_offset_delta) & MAX_SEQUENCE
 
 
-_make = partial(tuple.__new__, Header)  # faster than Header._make, which checks the length
+header_of = partial(tuple.__new__, Header)  # faster than Header._make, which checks the length
 
 
 class Record(NamedTuple):
@@ -127,7 +126,7 @@ class RecordsRejected(Rejected):
 
 def header(buf: Buffer, at: int = 0) -> Header:
     """Decode the header at `at`. The caller must make sure that there are 61 bytes."""
-    return _make(_unpack(buf, at))
+    return header_of(header_fields(buf, at))
 
 
 def headers(buf: Buffer, at: int = 0, end: int | None = None) -> Iterator[tuple[int, Header]]:
@@ -138,7 +137,7 @@ def headers(buf: Buffer, at: int = 0, end: int | None = None) -> Iterator[tuple[
     """
     stop = len(buf) if end is None else end
     while at + HEADER_SIZE <= stop:
-        head = _make(_unpack(buf, at))
+        head = header_of(header_fields(buf, at))
         if head.batch_length < MIN_BATCH_LENGTH:
             raise Rejected(
                 ErrorCode.CORRUPT_MESSAGE,
@@ -178,27 +177,26 @@ def verify(buf: Buffer, at: int = 0, end: int | None = None) -> Header:
         raise Rejected(
             ErrorCode.CORRUPT_MESSAGE, f"A record batch has at least {HEADER_SIZE} bytes; {available} are left."
         )
-    head = _make(_unpack(buf, at))
-    if head.magic in (0, 1):
-        raise Rejected(
-            ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, f"Message format version {head.magic} is not supported."
-        )
-    if head.magic != MAGIC or not MIN_BATCH_LENGTH <= head.batch_length <= available - LENGTH_END:
+    fields = header_fields(buf, at)
+    _, length, _, magic, crc, _, last_offset_delta, _, _, _, _, _, count = fields
+    if magic in (0, 1):
+        raise Rejected(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, f"Message format version {magic} is not supported.")
+    if magic != MAGIC or not MIN_BATCH_LENGTH <= length <= available - LENGTH_END:
         raise Rejected(
             ErrorCode.CORRUPT_MESSAGE,
-            f"No record batch at position {at}: magic {head.magic}, length {head.batch_length}.",
+            f"No record batch at position {at}: magic {magic}, length {length}.",
         )
-    if _crc32c(memoryview(buf)[at + CRC_FROM : at + head.size]) != head.crc:
+    if _crc32c(memoryview(buf)[at + CRC_FROM : at + LENGTH_END + length]) != crc:
         raise Rejected(
             ErrorCode.CORRUPT_MESSAGE,
             f"The record batch at position {at} is corrupt: its CRC-32C does not match its bytes.",
         )
-    if head.count < 0 or head.last_offset_delta < 0 or head.count > head.last_offset_delta + 1:
+    if last_offset_delta < 0 or not 0 <= count <= last_offset_delta + 1:
         raise Rejected(
             ErrorCode.CORRUPT_MESSAGE,
-            f"{head.count} records cannot have a last offset delta of {head.last_offset_delta}.",
+            f"{count} records cannot have a last offset delta of {last_offset_delta}.",
         )
-    return head
+    return header_of(fields)
 
 
 def stamp(buf: bytearray | memoryview, at: int, base_offset: int, leader_epoch: int) -> None:

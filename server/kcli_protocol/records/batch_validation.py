@@ -1,8 +1,7 @@
 """The rules for record batches of clients, and their check.
 
-The fast path for Produce requests has the same rules in one condition. tests/unit/server/fast_paths/test_rules.py has
-an example of a violation for each rule, and runs both. A new rule needs a row here, a line in `check_batch`, one in the
-fast path, and an example.
+A new rule needs a row in `Rule`, a line in `check_batch`, and an example of its violation in
+tests/unit/server/log/test_batch_rules.py.
 
 The header's count, last offset delta and timestamps are checked, as logs and indexes rely on them. The timestamps of
 individual records are not. `record_validation` checks the records.
@@ -90,7 +89,7 @@ class Rule(Enum):
 MAX_RECORD_ERRORS = 1_000  # listed for a batch with wrong timestamps
 
 
-def check_batch(data: Buffer, largest: int, *, zstd: bool = True, times: tuple[int, int] | None = None) -> Header:
+def check_batch(data: Buffer, largest: int, zstd: bool = True, times: tuple[int, int] | None = None) -> Header:
     """Check the data that a client wants to append, which must be one valid batch. Raises Rejected.
 
     largest  max.message.bytes
@@ -100,8 +99,9 @@ def check_batch(data: Buffer, largest: int, *, zstd: bool = True, times: tuple[i
     size = len(data)
     if size < HEADER_SIZE:
         raise Rule.WHOLE_HEADER.violation(size=size) if size else Rule.THERE.violation()
-    head = batch.header(data)
-    _, length, _, magic, crc, attributes, delta, _, _, producer_id, _, _, count = head
+    fields = batch.header_fields(data)
+    head = batch.header_of(fields)
+    _, length, _, magic, crc, attributes, delta, first_time, max_time, producer_id, epoch, sequence, count = fields
     if magic != MAGIC:
         raise Rule.MAGIC_2.violation(head=head)
     if length != size - LENGTH_END:
@@ -109,15 +109,15 @@ def check_batch(data: Buffer, largest: int, *, zstd: bool = True, times: tuple[i
         raise Rule.ALONE.violation() if has_more else Rule.WHOLE.violation(head=head, size=size)
     if size > largest:
         raise Rule.NOT_TOO_LARGE.violation(size=size, largest=largest)
-    if batch.crc32c(memoryview(data)[CRC_FROM:]) != crc:
+    if batch.crc32c(data[CRC_FROM:]) != crc:
         raise Rule.RIGHT_CRC.violation()
     if not 0 < count == delta + 1:
         raise Rule.AN_OFFSET_FOR_EACH_RECORD.violation(head=head)
     if attributes & (CODEC_MASK | CONTROL):
         _check_attributes(head, zstd)
-    if producer_id >= 0 or attributes & TRANSACTIONAL:
-        _check_producer(head)
-    if times is not None and (head.base_timestamp < times[0] or head.max_timestamp > times[1]):
+    if attributes & TRANSACTIONAL if producer_id < 0 else epoch < 0 or sequence < 0:
+        raise _invalid_producer(head)
+    if times is not None and (first_time < times[0] or max_time > times[1]):
         _check_times(head, *times)
     return head
 
@@ -131,13 +131,12 @@ def _check_attributes(head: Header, zstd: bool) -> None:
         raise Rule.NO_CONTROL_RECORDS.violation()
 
 
-def _check_producer(head: Header) -> None:
+def _invalid_producer(head: Header) -> Rejected:
     if head.producer_id < 0:
-        raise Rule.TRANSACTIONS_HAVE_A_PRODUCER.violation()
+        return Rule.TRANSACTIONS_HAVE_A_PRODUCER.violation()
     if head.producer_epoch < 0:
-        raise Rule.PRODUCERS_HAVE_AN_EPOCH.violation(head=head)
-    if head.base_sequence < 0:
-        raise Rule.PRODUCERS_COUNT.violation(head=head)
+        return Rule.PRODUCERS_HAVE_AN_EPOCH.violation(head=head)
+    return Rule.PRODUCERS_COUNT.violation(head=head)
 
 
 def _check_times(head: Header, oldest: int, newest: int) -> None:

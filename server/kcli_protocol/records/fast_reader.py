@@ -25,6 +25,7 @@ T = TypeVar("T")
 LIST_SIZE, LIST_BYTES = 1024, 64 * 1024  # with more, malloc returns the memory to the system, and requests it again
 MAX_GROUP_BYTES = 16 << 20  # of the batches that `records_of_batches` decompresses together
 _pack = Struct(">qiibIhiqqqhii").pack
+_ATTRIBUTES = Header._fields.index("attributes")
 
 
 class FastRecord(Protocol):
@@ -54,9 +55,9 @@ def record_lists(data: bytes, head: Header) -> Iterable[Sequence[FastRecord]]:
 
 def uncompressed_batch(data: Buffer, head: Header) -> bytes:
     """A batch for the reader, from the uncompressed bytes after its header. Its length and CRC are not updated."""
-    if head.attributes & CODEC_MASK:
-        head = head._replace(attributes=head.attributes & ~CODEC_MASK)
-    return _pack(*head) + data
+    fields = list(head)
+    fields[_ATTRIBUTES] &= ~CODEC_MASK
+    return _pack(*fields) + data
 
 
 def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastRecord]]:
@@ -71,7 +72,7 @@ def records_of_batches(batches: Sequence[Buffer]) -> list[FastRecord] | None:
 
     Returns None if they are too large together, or cannot be decoded: `body` has to read them one by one then.
     """
-    reader, errors = _library()
+    reader, errors = batch_reader()
     try:
         uncompressed = _decompressed(batches) if header(batches[0]).codec else batches
         return list(chain.from_iterable(map(reader, uncompressed)))
@@ -96,7 +97,7 @@ def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
     Each record is created when `summary` takes it, which is faster than a list of them. If the compiled reader cannot
     decode a record, `summary` is called again with all records.
     """
-    batch, errors = _library()
+    batch, errors = batch_reader()
     try:
         return summary(batch(data))
     except errors:
@@ -105,7 +106,7 @@ def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
 
 def summarize_all(batches: Sequence[Buffer], summary: Callable[[Iterable[FastRecord]], T]) -> T:
     """The same for the records of several batches."""
-    batch, errors = _library()
+    batch, errors = batch_reader()
     try:
         return summary(chain.from_iterable(map(batch, batches)))
     except errors:
@@ -119,7 +120,7 @@ def _records_of_small_batch(data: Buffer, count: int) -> list[FastRecord] | None
     """
     if count > LIST_SIZE or len(data) > LIST_BYTES:
         return None
-    batch, errors = _library()
+    batch, errors = batch_reader()
     try:
         return list(batch(data))
     except errors:
@@ -134,7 +135,7 @@ def _parts(data: Buffer, head: Header) -> Iterable[Sequence[FastRecord]]:
 
 
 def _read(data: Buffer, head: Header, list_size: int) -> Iterator[Sequence[FastRecord]]:
-    batch, errors = _library()
+    batch, errors = batch_reader()
     count = 0
     try:
         remaining = chain(batch(data))  # a batch can be iterated only once
@@ -164,7 +165,7 @@ def postpone_rest_of_aiokafka() -> None:
 
 
 @cache
-def _library() -> tuple[Any, tuple[type[Exception], ...]]:
+def batch_reader() -> tuple[Any, tuple[type[Exception], ...]]:
     """The reader of batches, and its exceptions. It is imported at its first use, as that takes 90 ms."""
     try:
         reader, errors = _import_reader()
@@ -175,7 +176,7 @@ def _library() -> tuple[Any, tuple[type[Exception], ...]]:
     except Exception as error:
         reason = f"{type(error).__name__}: {error}"
     sys.stderr.write(f"kcli cannot use the record decoder of this aiokafka ({reason}), and uses its own, slower one.\n")
-    return _read_with_body, ()
+    return _read_with_body, (Rejected,)
 
 
 def _import_reader() -> tuple[Any, tuple[type[Exception], ...]]:

@@ -5,29 +5,40 @@ the offsets of uncompressed records; here they must be consecutive in every batc
 Source: KIP-98 (format), KIP-467 (errors of single records).
 """
 
-from collections.abc import Iterable
-
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import body, fast_reader
-from kcli_protocol.records.batch import Header, RecordsRejected
-from kcli_protocol.records.fast_reader import FastRecord
+from kcli_protocol.records.batch import HEADER_SIZE, Header, RecordsRejected
 
 SHOWN = 3
 MAX_ERRORS = 1_000  # of individual records in a response
 KEYLESS = "Compacted topic cannot accept message without key"  # Kafka adds the partition
 
 
-def check_records(data: Buffer, head: Header, *, keyed: bool = False) -> None:
+def check_records(data: Buffer, head: Header, keyed: bool = False) -> None:
     """Check all records of a batch. Raises RecordsRejected(INVALID_RECORD).
 
-    data    the uncompressed bytes after the header
+    data    the batch with its header, uncompressed
     keyed   whether each record must have a key, as in compacted topics
     """
-    if _are_valid(data, head, keyed):
-        return
-    errors, total = _errors(bytes(data), head, keyed)
-    if not total:  # offsets beyond 64 bits wrap around in the compiled reader; the log replaces the base offset anyway
+    reader, reader_errors = fast_reader.batch_reader()
+    offset = head.base_offset
+    try:
+        for record in reader(data):
+            if record.offset != offset or (keyed and record.key is None):
+                break
+            offset += 1
+        else:
+            return
+    except reader_errors:
+        pass  # `_errors` takes ten times as long, and finds out what is wrong
+    _reject_records(bytes(data[HEADER_SIZE:]), head, keyed)
+
+
+def _reject_records(data: bytes, head: Header, keyed: bool) -> None:
+    errors, total = _errors(data, head, keyed)
+    # The compiled reader cannot decode header names that are not UTF-8, and its offsets wrap around beyond 64 bits.
+    if not total:
         return
     shown = ", ".join(f"RecordError(batchIndex={index}, message='{message}')" for index, message in errors[:SHOWN])
     raise RecordsRejected(
@@ -39,32 +50,17 @@ def check_records(data: Buffer, head: Header, *, keyed: bool = False) -> None:
 
 
 def check_record_sizes(data: Buffer, max_bytes: int) -> None:
-    """Check records that `check_records` has accepted against max.decompressed.message.bytes.
+    """Check a batch that `check_records` has accepted against max.decompressed.message.bytes.
 
     Raises Rejected(INVALID_RECORD).
     """
-    at = 0
+    at = HEADER_SIZE
     while len(data) - at > max_bytes:
         size, at = body.varint(data, at)
         if size > max_bytes:
             message = f"Invalid record size: {size} exceeds the configured maximum record size of {max_bytes}."
             raise Rejected(ErrorCode.INVALID_RECORD, message)
         at += size
-
-
-def _are_valid(data: Buffer, head: Header, keyed: bool) -> bool:
-    """Whether `_errors` would find nothing, in a tenth of its time."""
-
-    def follow_the_rules(records: Iterable[FastRecord]) -> bool:
-        for offset, record in enumerate(records, head.base_offset):
-            if record.offset != offset or (keyed and record.key is None):
-                return False
-        return True
-
-    try:
-        return fast_reader.summarize(fast_reader.uncompressed_batch(data, head), follow_the_rules)
-    except Rejected:
-        return False
 
 
 def _errors(data: bytes, head: Header, keyed: bool) -> tuple[list[tuple[int, str]], int]:

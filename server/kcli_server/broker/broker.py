@@ -122,7 +122,6 @@ class Broker:
     def _make_replicas(self, environment: BrokerEnvironment, hooks: FastPathHooks) -> None:
         self.staged_writes = StagedWrites()
         self.rejected_batches = RejectedBatches(self.clock)
-        self.fast_path_hooks = hooks
         self.batch_checks = ProcessQueue(self.logs.workers, "check a batch")
         self.fetch_sessions = FetchSessions(self.config.number("max.incremental.fetch.session.cache.slots"))
         self.read_replicas = ReadReplicaSelector(self.config, self.clock, environment.image)

@@ -11,7 +11,6 @@ from kcli_protocol.ids import BrokerEpoch, TopicIdPartition
 from kcli_protocol.messages.fetch import FetchRequest
 from kcli_protocol.values import value_class
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.log.appendable_log import StageBatches
 from kcli_server.net.node_client import RepeatedRequest
 from kcli_server.replication.fetch_session_handler import FetchSessionHandler
 
@@ -48,10 +47,6 @@ def _leave_to_fetcher(
 
 @value_class
 class FastPathHooks:
-    """The functions of the fast paths that are switched on.
-
-    stage_batches  checks and stages produced batches that have nothing special about them
-    """
+    """The functions of the fast paths that are switched on."""
 
     handle_responses: HandleFetchResponses = _leave_to_fetcher
-    stage_batches: StageBatches | None = None

@@ -15,14 +15,10 @@ class Writable(Protocol):
 
 class StagedWrites:
     def __init__(self) -> None:
-        self._touched: list[Writable] = []
-
-    def touch(self, partition: Writable) -> None:
-        """Called once for each partition between two flushes."""
-        self._touched.append(partition)
+        self.partitions: dict[Writable, None] = {}  # a partition adds itself when it stages a batch
 
     def flush(self) -> None:
-        if self._touched:
-            touched, self._touched = self._touched, []
-            for partition in touched:
+        if self.partitions:
+            partitions, self.partitions = self.partitions, {}
+            for partition in partitions:
                 partition.write()

@@ -1,6 +1,5 @@
 """Fast paths: shorter code for the most frequent requests. Each has the same result as the normal code, or does
 nothing.
 
-No other module depends on them: `fast.paths.off` switches each one off.
-docs/internals/fast-paths.md says what each gains.
+`fast.paths.off` switches each one off. docs/internals/fast-paths.md says what each gains.
 """

@@ -38,7 +38,7 @@ class ConnectionFastPaths:
             )
             return None
         self._longest_run = LONGEST_RUN
-        return staged, run[len(staged.base_offsets) - 1][2] + pattern.tail
+        return staged, run[len(staged.batches) - 1][2] + pattern.tail
 
     def _answer_fetch(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
         match, handler = self._fetch_pattern.next(received, start, end), self._fetch_pattern.answers

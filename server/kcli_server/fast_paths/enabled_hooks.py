@@ -3,12 +3,8 @@
 from kcli_server.broker.fast_path_hooks import FastPathHooks
 from kcli_server.config import NodeConfig
 from kcli_server.fast_paths.fetch_from_leader import FetchFromLeader
-from kcli_server.fast_paths.produce_batches import place
 
 
 def enabled_hooks(config: NodeConfig) -> FastPathHooks:
-    off, normal = config.words("fast.paths.off"), FastPathHooks()
-    return FastPathHooks(
-        handle_responses=normal.handle_responses if "fetch-from-leader" in off else FetchFromLeader.of,
-        stage_batches=normal.stage_batches if "produce" in off else place,
-    )
+    is_off = "fetch-from-leader" in config.words("fast.paths.off")
+    return FastPathHooks() if is_off else FastPathHooks(handle_responses=FetchFromLeader.of)

@@ -3,21 +3,21 @@
 Under load each response holds the next batches of that partition, and the next request only names the new offset. Both
 are handled as soon as the response is received: its batches are appended from the receive buffer, and the next request
 is sent. This skips decoding the response, the fetcher's task, and encoding the request. Conditions: all partitions
-followed from this leader are in sync, one of them is written to, a version since Kafka 3.5, whole batches that continue
-the log and have nothing special about them (`fetched_batches`), and a log that need not be synced before it takes them.
+followed from this leader are in sync, one of them is written to, a version since Kafka 3.5, and a log that need not be
+synced before it takes the batches.
 
-Otherwise `heard` returns None without any effect, and the normal way handles the response:
-`broker.replication.replica_fetcher`.
+Otherwise `next_request` returns None, and the normal way handles the response: `broker.replication.replica_fetcher`. It
+does so, too, if the next request differs in more than its offset; it then ignores the batches that were appended here.
 """
 
 from collections.abc import Callable, Collection, Mapping
 
+from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import BrokerEpoch, TopicIdPartition
-from kcli_protocol.messages.fetch import FetchRequest
+from kcli_protocol.messages.fetch import FetchRequest, PartitionData
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.fast_paths.fetch_request_pattern import FetchRequestTemplate
 from kcli_server.fast_paths.fetch_response_template import FetchResponseReader
-from kcli_server.fast_paths.fetched_batches import checked
 from kcli_server.replication.fetch_session_handler import FetchSessionHandler
 from kcli_server.replication.fetch_sessions import FIRST_EPOCH
 
@@ -76,7 +76,7 @@ class FetchFromLeader:
         self._template = FetchRequestTemplate.of(frame)
 
     def next_request(self, response: memoryview, correlation_id: int) -> bytes | None:
-        """Handle a response; return the next request. Raises StorageFailed."""
+        """Handle a response; return the next request."""
         partition, want, session, core = self._partition, self._requested, self._session, self._core
         log, told = partition.log, self._reader.read(response)
         if (
@@ -94,12 +94,16 @@ class FetchFromLeader:
         ):
             return None
         hw, log_start_offset, records = told
-        if log.roll_needs_sync(len(records)):
+        is_new = records or hw > core.hw
+        if not is_new or log.roll_needs_sync(len(records)) or log_start_offset > log.log_start_offset:
             return None
-        batches = checked(records, log.leo, log.epochs.latest)
-        if batches is None or log_start_offset > log.log_start_offset or not (batches or hw > core.hw):
+        row = PartitionData(partition.index, 0, hw, log_start_offset=log_start_offset, records=records)
+        try:
+            partition.handle_fetch_response(core.position, row)
+        except Rejected:
             return None
-        partition.append_checked(core, records, batches, hw)
+        if log.epochs.latest != want.last_fetched_epoch:
+            return None
         self._on_response()
         want.fetch_offset = log.leo
         return self._template.frame(correlation_id, session.next_epoch(), log.leo)

@@ -12,8 +12,8 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import response_frame
 from kcli_protocol.messages.produce import PartitionProduceResponse, ProduceResponse, TopicProduceResponse
 from kcli_server.fast_paths.produce_request_pattern import Run
+from kcli_server.log.appendable_log import Appended
 
-NO_APPEND_TIME = -1
 _IDS = 8  # size and correlation id
 _MARK = -0x1234567890ABCDEF  # three in a row are in no topic's name or id
 _MARKS = Struct(">qqq").pack(_MARK, _MARK, _MARK)
@@ -32,17 +32,14 @@ class ProduceResponseTemplate:
         self._size, self._head, self._tail = frame[:4], frame[_IDS:at], frame[at + len(_MARKS) :]
         self._pack = Struct(f">4si{len(self._head)}sqqq{len(self._tail)}s").pack
 
-    def done(self, run: Run, base_offsets: list[int], log_start_offset: int) -> bytes:
-        """The frames with the offsets of a run's batches, for a log that keeps the producer's timestamps."""
+    def done(self, run: Run, batches: list[Appended]) -> bytes:
+        """The frames for the first requests of a run, whose batches are in the log."""
         pack, size, head, tail = self._pack, self._size, self._head, self._tail
-        if len(base_offsets) == 1:
-            return pack(size, run[0][0], head, base_offsets[0], NO_APPEND_TIME, log_start_offset, tail)
-        return b"".join(
-            [
-                pack(size, correlation_id, head, base_offset, NO_APPEND_TIME, log_start_offset, tail)
-                for (correlation_id, _, _), base_offset in zip(run, base_offsets, strict=False)
-            ]
-        )
+        frames = b""
+        for (correlation_id, _, _), appended in zip(run, batches, strict=False):
+            base_offset, _, append_time_ms, log_start_offset, _ = appended
+            frames += pack(size, correlation_id, head, base_offset, append_time_ms, log_start_offset, tail)
+        return frames
 
     def failed(self, correlation_id: int, code: ErrorCode) -> bytes:
         return self._frame(correlation_id, PartitionProduceResponse(self._index, int(code), -1, -1, -1))

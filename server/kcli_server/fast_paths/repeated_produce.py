@@ -1,53 +1,51 @@
 """Answers Produce requests that differ from an earlier one of their connection only in their records.
 
 It keeps what the earlier request said besides its batch: the partition, the acks, and the bytes of the response.
-Requests received together are staged and answered together. This skips decoding the request, the handler, the detailed
-check of each batch, and encoding the response. Conditions: one partition, acks 1 or all, no transaction, a version
-since Kafka 2.1, and batches with nothing special about them (`produce_batches`).
+Requests received together are staged and answered together. This skips decoding the request, the handler, and encoding
+the response; `Partition.stage` checks and stages each batch, as it does for the handler. Conditions: one partition,
+acks 1 or all, no transaction, a version since Kafka 2.1, and a topic that keeps the producer's compression.
 
-Otherwise `stage` returns None without any effect, and the normal way answers: `handlers/produce`, which also reports
-errors.
+A batch that is rejected or has to wait is left to the normal way, `handlers/produce`, with those that follow it.
 
 Requests that wait for replicas time out in the order in which they arrived, so one timer is enough for all of them.
 """
 
 import asyncio
-from bisect import bisect_right
 from collections import deque
+from itertools import takewhile
+from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import INTERNAL_TOPICS, LeaderEpoch
 from kcli_protocol.messages.produce import ProduceRequest
+from kcli_protocol.records.batch import ATTRIBUTES_AT, HEADER_SIZE, TRANSACTIONAL
 from kcli_server.broker.broker import Broker
-from kcli_server.broker.partitions.delayed_produce import ALL, replication_error
+from kcli_server.broker.partitions.delayed_produce import ALL, RECORDS_PER_TURN, replication_error
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.broker.request_metrics import ApiMetrics
-from kcli_server.fast_paths.produce_batches import place
 from kcli_server.fast_paths.produce_request_pattern import Run
 from kcli_server.fast_paths.produce_response_template import ProduceResponseTemplate
+from kcli_server.log.appendable_log import Appended
+from kcli_server.log.producer_state_manager import CLIENT
 from kcli_server.net.service import AfterWrite, Bytes, Settled
-from kcli_server.ports import Clock
 
 FIRST_VERSION = 7  # earlier versions refuse zstd, and may lack the log start offset in the response
 FIRST_ID_VERSION = 13
 
 
 class RepeatedProduce:
-    __slots__ = ("_all", "_answer", "_clock", "_loop", "_partition", "_served", "_timeout_s", "_timer", "_waiting")
-
     def __init__(
-        self,
-        partition: Partition,
-        answer: ProduceResponseTemplate,
-        clock: Clock,
-        served: ApiMetrics,
-        *,
-        all_replicas: bool,
-        timeout_ms: int,
+        self, broker: Broker, version: int, request: ProduceRequest, topic: str | UUID, partition: Partition
     ) -> None:
-        self._partition, self._answer, self._all = partition, answer, all_replicas
-        self._clock, self._served = clock, served
-        self._timeout_s = max(timeout_ms, 0) / 1000
+        """`topic` is the name or the id, as the request has it."""
+        requested = request.topic_data[0]
+        self._topic = topic
+        self._partition = partition
+        self._answer = ProduceResponseTemplate(version, requested.name, requested.topic_id, partition.index)
+        self._all = request.acks == ALL
+        self._clock = broker.clock
+        self._rejected_batches = broker.rejected_batches
+        self._served = broker.request_metrics.of_api("produce", version)
+        self._timeout_s = max(request.timeout_ms, 0) / 1000
         self._waiting: deque[ProducedRun] = deque()
         self._timer: asyncio.TimerHandle | None = None
         self._loop = asyncio.get_running_loop()  # kept, because get_running_loop reads the process id each time
@@ -57,20 +55,15 @@ class RepeatedProduce:
         """The object that answers repetitions of this request for one partition; None if only the normal way can."""
         if version < FIRST_VERSION or request.acks not in (ALL, 1) or request.transactional_id is not None:
             return None
-        topic = request.topic_data[0]
-        index = topic.partition_data[0].index
+        requested = request.topic_data[0]
+        topic = requested.topic_id if version >= FIRST_ID_VERSION else requested.name
         try:
-            partition = broker.partition(topic.topic_id if version >= FIRST_ID_VERSION else topic.name, index)
+            partition = broker.partition(topic, requested.partition_data[0].index)
         except Rejected:
             return None
         if partition.leader is None or partition.topic in INTERNAL_TOPICS:
             return None
-        answer = ProduceResponseTemplate(version, topic.name, topic.topic_id, index)
-        clock, served = broker.clock, broker.request_metrics.of_api("produce", version)
-        timeout_ms = request.timeout_ms
-        return RepeatedProduce(
-            partition, answer, clock, served, all_replicas=request.acks == ALL, timeout_ms=timeout_ms
-        )
+        return RepeatedProduce(broker, version, request, topic, partition)
 
     @property
     def closed(self) -> bool:
@@ -82,9 +75,29 @@ class RepeatedProduce:
 
         Returns None if that is the very first.
         """
-        partition, began_ms = self._partition, self._clock.now_ms()
-        bases = partition.stage_run(place, received, run, all_replicas=self._all)
-        return ProducedRun(self, run, bases, partition.log.leo, partition.leader_epoch, began_ms) if bases else None
+        partition, log, began_ms = self._partition, self._partition.log, self._clock.now_ms()
+        if partition.leader is None or log.settings.compression_type != "producer":
+            return None
+        has_rejected_batches, end_of_turn = self._rejected_batches.has_recent(), log.leo + RECORDS_PER_TURN
+        batches: list[Appended] = []
+        next_offset, timestamp_ms = 0, self._clock.timestamp_ms()
+        for _, begin, end in run:
+            records = received[begin:end]
+            is_transactional = end - begin >= HEADER_SIZE and records[ATTRIBUTES_AT] & TRANSACTIONAL
+            if is_transactional or log.roll_needs_sync(end - begin) or log.leo >= end_of_turn:
+                break
+            try:
+                if has_rejected_batches:
+                    self._rejected_batches.check(self._topic, partition.index, records, log.producers)
+                appended = partition.stage(records, self._all, CLIENT, timestamp_ms, counts_rejection=False)
+            except Rejected:
+                break
+            if not isinstance(appended, Appended):
+                break
+            batches.append(appended)
+            if appended.last_offset >= next_offset:  # a duplicate has an earlier offset
+                next_offset = appended.last_offset + 1
+        return ProducedRun(self, run, batches, next_offset, partition.leader_epoch, began_ms) if batches else None
 
     def settle(self, produced: "ProducedRun") -> Settled:
         partition = self._partition
@@ -112,18 +125,18 @@ class RepeatedProduce:
             return self._done(produced)
         if code is not ErrorCode.REQUEST_TIMED_OUT:
             return self._failed(produced, code)
-        committed = bisect_right([*produced.base_offsets[1:], produced.next_offset], partition.hw)
+        committed = len(list(takewhile(lambda appended: appended.last_offset < partition.hw, produced.batches)))
         return self._done(produced, committed) + self._failed(produced, code, committed)
 
     def _done(self, produced: "ProducedRun", count: int | None = None) -> Bytes:
         """The responses to the first `count` requests, or else to all."""
-        start = self._partition.log.log_start_offset
-        self._took(produced, len(produced.base_offsets) if count is None else count)
-        return [self._answer.done(produced.run, produced.base_offsets[:count], start)]
+        batches = produced.batches[:count]
+        self._took(produced, len(batches))
+        return [self._answer.done(produced.run, batches)]
 
     def _failed(self, produced: "ProducedRun", code: ErrorCode, since: int = 0) -> Bytes:
         """The error responses to the requests from number `since` on."""
-        failed, served = produced.run[since : len(produced.base_offsets)], self._served
+        failed, served = produced.run[since : len(produced.batches)], self._served
         self._took(produced, len(failed))
         served.failed += len(failed)
         served.errors[code] += len(failed)
@@ -149,7 +162,7 @@ class ProducedRun(AfterWrite[Settled]):
 
     __slots__ = (
         "answer",
-        "base_offsets",
+        "batches",
         "began_ms",
         "deadline",
         "handler",
@@ -163,14 +176,14 @@ class ProducedRun(AfterWrite[Settled]):
         self,
         handler: RepeatedProduce,
         run: Run,
-        base_offsets: list[int],
+        batches: list[Appended],
         next_offset: int,
         leader_epoch: LeaderEpoch,
         began_ms: int,
     ) -> None:
-        """Of the requests in `run`, only the first ones, for which there are `base_offsets`, were staged."""
+        """Of the requests in `run`, only the first ones, for which there are `batches`, were staged."""
         self.handler, self.run, self.leader_epoch = handler, run, leader_epoch
-        self.base_offsets, self.next_offset, self.began_ms = base_offsets, next_offset, began_ms
+        self.batches, self.next_offset, self.began_ms = batches, next_offset, began_ms
         self.answer: asyncio.Future[Bytes]
         self.deadline: float
         self.written_ms: int

@@ -19,17 +19,16 @@ Source: KIP-98 (v3), KIP-467 (v8), KIP-482 (v9), KIP-951 (v10), KIP-890 (v11, v1
 
 import asyncio
 from collections.abc import Awaitable
-from struct import Struct
 from typing import NamedTuple
 from uuid import UUID
 
+from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import INTERNAL_TOPICS, NO_LEADER, NodeId
 from kcli_protocol.messages.produce import (
     BatchIndexAndErrorMessage,
     LeaderIdAndEpoch,
     NodeEndpoint,
-    PartitionProduceData,
     PartitionProduceResponse,
     ProduceRequest,
     ProduceResponse,
@@ -37,26 +36,23 @@ from kcli_protocol.messages.produce import (
     TopicProduceResponse,
 )
 from kcli_protocol.records import batch
-from kcli_protocol.records.batch import HEADER_SIZE, TRANSACTIONAL, RecordsRejected
+from kcli_protocol.records.batch import ATTRIBUTES_AT, HEADER_SIZE, TRANSACTIONAL, RecordsRejected
 from kcli_protocol.records.record_validation import KEYLESS
 from kcli_server.broker.broker import Broker
 from kcli_server.broker.partitions import rejected_batches
-from kcli_server.broker.partitions.delayed_produce import ALL, DelayedProduce, StagedBatch
+from kcli_server.broker.partitions.delayed_produce import ALL, RECORDS_PER_TURN, DelayedProduce, StagedBatch
 from kcli_server.broker.partitions.log_flush import wait_until_flushed
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.requests.leader_hints import current_leader, end_point
 from kcli_server.broker.requests.txn_batch_checks import TxnBatchChecks, copy_request
-from kcli_server.log.batch_examination import ExamineBatch, ExaminedBatch, NeedsExamination
-from kcli_server.log.partition_log import AppendOrigin, PartitionLog
+from kcli_server.log.batch_examination import ExamineBatch, ExaminedBatch
+from kcli_server.log.partition_log import PartitionLog
+from kcli_server.log.producer_state_manager import CLIENT
 from kcli_server.net.service import Disconnect
 from kcli_server.request_context import RequestContext
 
-ATTRIBUTES_AT = 22  # the low byte of a batch's attributes
 FIRST_ZSTD_VERSION = 7
 FIRST_ID_VERSION = 13
-NO_APPEND_TIME = -1
-RECORDS_PER_TURN = 20_000  # checking them takes about 5 ms; further batches of the request wait for the next turn
-_record_count = Struct(">57xI").unpack_from
 # Errors whose response has the log start offset: it tells producers whether their records were deleted.
 WITH_LOG_START = (
     ErrorCode.INVALID_PRODUCER_EPOCH,
@@ -109,42 +105,42 @@ def _produce(
     return staging.finish() if staging.delayed else staging.answer()
 
 
-class MustSync(Exception):
-    """The log has to be synced before it begins a new segment."""
-
-    def __init__(self, log: PartitionLog) -> None:
-        super().__init__()
-        self.log = log
-
-
 class DelayedBatch(NamedTuple):
-    """A batch that cannot be staged yet. Its response goes to rows[at].
+    """A batch that cannot be staged yet, and its row of the response.
 
     need  its examination, a sync of its log, or None for the next turn of the event loop
     """
 
-    rows: list[PartitionProduceResponse]
-    at: int
+    row: PartitionProduceResponse
     topic: str | UUID
-    data: PartitionProduceData
+    records: bytes
     need: ExamineBatch | PartitionLog | None
 
 
 class Staging:
     """Stages the batches of one request."""
 
-    __slots__ = ("acks", "broker", "checks", "ctx", "delayed", "records", "response", "staged", "synced", "timeout_ms")
-
     def __init__(
         self, broker: Broker, ctx: RequestContext, request: ProduceRequest, checks: TxnBatchChecks | None
     ) -> None:
-        self.broker, self.ctx, self.checks = broker, ctx, checks
-        self.acks, self.timeout_ms = request.acks, request.timeout_ms
-        self.response = ProduceResponse([])
+        self.broker = broker
+        self.ctx = ctx
+        self.checks = checks
+        self.acks = request.acks
+        self.timeout_ms = request.timeout_ms
+        self.all_replicas = request.acks == ALL
+        self.allows_zstd = ctx.api_version >= FIRST_ZSTD_VERSION
+        self.topics: list[TopicProduceResponse] = []
+        self.response = ProduceResponse(self.topics)
         self.staged: list[StagedBatch] = []
         self.delayed: list[DelayedBatch] = []
-        self.records = 0  # those that were checked in this turn of the event loop
         self.synced: set[Partition] = set()  # logs that were synced before they roll
+        self._begin_turn()
+
+    def _begin_turn(self) -> None:
+        self.checked_records = 0  # in this turn of the event loop
+        self.timestamp_ms = self.broker.clock.timestamp_ms()
+        self.has_rejected_batches = self.broker.rejected_batches.has_recent()
 
     def answer(self) -> Answer:
         if self.acks == 0:
@@ -161,16 +157,13 @@ class Staging:
         meanwhile, staging checks everything again.
         """
         while self.delayed:
-            left, self.delayed = self.delayed, []
-            found = [await self._prepare(late.need) for late in left]
-            if any(late.need is None for late in left):
+            delayed, self.delayed = self.delayed, []
+            results = [await self._prepare(late.need) for late in delayed]
+            if any(late.need is None for late in delayed):
                 await asyncio.sleep(0)
-            self.records = 0
-            for late, examined in zip(left, found, strict=True):
-                if examined is not None or self._fits_in_turn(late.data):
-                    late.rows[late.at] = self._row(late.rows, late.at, late.topic, late.data, examined)
-                else:
-                    self.delayed.append(late._replace(need=None))
+            self._begin_turn()
+            for late, examined in zip(delayed, results, strict=True):
+                self._stage(late.row, late.topic, None, late.records, examined)
             self.broker.staged_writes.flush()  # before any other work runs
         return self.answer()
 
@@ -187,107 +180,97 @@ class Staging:
 
     def stage_all(self, topic: TopicProduceData) -> None:
         name = topic.topic_id if self.ctx.api_version >= FIRST_ID_VERSION else topic.name
+        replicas = self.broker.replica_manager.replicas_of(name)
         rows: list[PartitionProduceResponse] = []
-        is_plain = self.checks is None and self.ctx.api_version >= FIRST_ZSTD_VERSION
-        replicas = self.broker.replica_manager.replicas_of(name) if is_plain else {}
-        for at, data in enumerate(topic.partition_data):
-            if self._fits_in_turn(data):
-                rows.append(self._stage_plain(replicas.get(data.index), data) or self._row(rows, at, name, data))
-            else:
-                rows.append(self._delay(DelayedBatch(rows, at, name, data, None)))
-        self.response.responses.append(TopicProduceResponse(topic.name, topic.topic_id, rows))  # type: ignore[attr-defined]
-
-    def _fits_in_turn(self, data: PartitionProduceData) -> bool:
-        """Whether there is still time for a batch in this turn of the event loop; if so, count its records."""
-        if self.records >= RECORDS_PER_TURN:
-            return False
-        if data.records is not None and len(data.records) >= HEADER_SIZE:
-            self.records += _record_count(data.records)[0]
-        return True
-
-    def _delay(self, late: DelayedBatch) -> PartitionProduceResponse:
-        """Keep a batch for `finish`, and return a placeholder for its response."""
-        # The records are copied, because the receive buffer is reused.
-        data = PartitionProduceData(late.data.index, bytes(late.data.records or b""))
-        self.delayed.append(late._replace(data=data))
-        return PartitionProduceResponse(data.index)
-
-    def _stage_plain(self, partition: Partition | None, data: PartitionProduceData) -> PartitionProduceResponse | None:
-        """Let the fast path stage a batch that has nothing special about it. None: it has done nothing."""
-        stage, records = self.broker.fast_path_hooks.stage_batches, data.records
-        if stage is None or partition is None or partition.topic in INTERNAL_TOPICS:
-            return None
-        if not isinstance(records, memoryview) or records.readonly:
-            return None
-        base_offsets = partition.stage_run(stage, records, ((0, 0, len(records)),), all_replicas=self.acks == ALL)
-        if not base_offsets:
-            return None
-        data.records, log = None, partition.log
-        row = PartitionProduceResponse(data.index, 0, base_offsets[0], NO_APPEND_TIME, log.log_start_offset)
-        self.staged.append(StagedBatch(row, partition, partition.leader_epoch, log.leo))
-        return row
-
-    def _row(
-        self,
-        rows: list[PartitionProduceResponse],
-        at: int,
-        topic: str | UUID,
-        data: PartitionProduceData,
-        examined: ExaminedBatch | Rejected | None = None,
-    ) -> PartitionProduceResponse:
-        broker = self.broker
-        try:
-            return self._stage(topic, data, examined)
-        except (NeedsExamination, MustSync) as e:
-            need = e.examination if isinstance(e, NeedsExamination) else e.log
-            return self._delay(DelayedBatch(rows, at, topic, data, need))
-        except Rejected as e:
-            if e.code in rejected_batches.RETRIABLE:
-                broker.rejected_batches.note(topic, data.index, data.records or b"")
-            return _refused(broker, self.ctx, topic, data.index, e, self.response)
+        for data in topic.partition_data:
+            row = PartitionProduceResponse(data.index)
+            rows.append(row)
+            self._stage(row, name, replicas.get(data.index), data.records or b"", None)
+            data.records = None  # a view of the receive buffer, which is reused after the write
+        self.topics.append(TopicProduceResponse(topic.name, topic.topic_id, rows))
 
     def _stage(
-        self, topic: str | UUID, data: PartitionProduceData, examined: ExaminedBatch | Rejected | None
-    ) -> PartitionProduceResponse:
-        """Check a batch, and stage it for its partition's log. Raises Rejected, NeedsExamination, MustSync."""
-        broker = self.broker
-        partition = broker.partition(topic, data.index)
-        records = data.records if data.records is not None else b""
-        if partition.topic in INTERNAL_TOPICS:
-            raise Rejected(ErrorCode.INVALID_TOPIC_EXCEPTION)
-        if len(records) >= HEADER_SIZE and records[ATTRIBUTES_AT] & TRANSACTIONAL:
+        self,
+        row: PartitionProduceResponse,
+        topic: str | UUID,
+        partition: Partition | None,
+        records: Buffer,
+        examined: ExaminedBatch | Rejected | None,
+    ) -> None:
+        """Stage a batch and fill in its row, or delay it. Without `partition`, that is looked up here."""
+        if self.checked_records >= RECORDS_PER_TURN and examined is None:
+            return self._delay(row, topic, records, None)
+        try:
+            partition = partition or self.broker.partition(topic, row.index)
+            if partition.topic in INTERNAL_TOPICS:
+                raise Rejected(ErrorCode.INVALID_TOPIC_EXCEPTION)
+            size = len(records)
+            if size >= HEADER_SIZE and (records[ATTRIBUTES_AT] & TRANSACTIONAL or self.has_rejected_batches):
+                self._check_producer(topic, partition, records)
+            if examined is not None and isinstance(examined, Rejected):
+                partition.require_leader()
+                raise examined
+            if partition.log.roll_needs_sync(size) and partition not in self.synced:
+                partition.require_leader()
+                self.synced.add(partition)
+                return self._delay(row, topic, records, partition.log)
+            staged = partition.stage(records, self.all_replicas, CLIENT, self.timestamp_ms, self.allows_zstd, examined)
+        except Rejected as e:
+            return self._reject(row, topic, records, e)
+        if type(staged) is ExamineBatch:
+            return self._delay(row, topic, records, staged)
+        row.base_offset, last_offset, row.log_append_time_ms, row.log_start_offset, _ = staged
+        self.checked_records += last_offset + 1 - row.base_offset
+        return self.staged.append((row, partition, partition.leader_epoch, last_offset + 1))
+
+    def _check_producer(self, topic: str | UUID, partition: Partition, records: Buffer) -> None:
+        """Check a batch's transaction, and that it does not overtake a rejected batch. Raises Rejected."""
+        head = batch.header(records)
+        if head.is_transactional:
             if self.checks is None:  # transactional batches need a transactional id
                 raise Rejected(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-            self.checks.check(partition, batch.header(records))
-        if broker.rejected_batches:
+            self.checks.check(partition, head)
+        if self.has_rejected_batches:
             partition.require_leader()  # only the leader knows which batches are missing
-            broker.rejected_batches.check(topic, data.index, records, partition.log.producers)
-        if isinstance(examined, Rejected):
-            partition.require_leader()
-            raise examined
-        if partition.log.roll_needs_sync(len(records)) and partition not in self.synced:
-            partition.require_leader()
-            self.synced.add(partition)
-            raise MustSync(partition.log)
-        staged = partition.stage(
-            records,
-            all_replicas=self.acks == ALL,
-            origin=AppendOrigin.CLIENT,
-            zstd=self.ctx.api_version >= FIRST_ZSTD_VERSION,
-            examined=examined,
-        )
-        data.records = None  # a view of the receive buffer, which is reused after the write
-        row = PartitionProduceResponse(
-            data.index, 0, staged.base_offset, staged.append_time_ms, staged.log_start_offset
-        )
-        self.staged.append(StagedBatch(row, partition, partition.leader_epoch, staged.last_offset + 1))
-        return row
+            self.broker.rejected_batches.check(topic, partition.index, records, partition.log.producers)
+
+    def _delay(
+        self,
+        row: PartitionProduceResponse,
+        topic: str | UUID,
+        records: Buffer,
+        need: ExamineBatch | PartitionLog | None,
+    ) -> None:
+        """Keep a batch for `finish`. Its records are copied, because the receive buffer is reused."""
+        self.delayed.append(DelayedBatch(row, topic, bytes(records), need))
+        if need is not None:
+            self._count_records(records)
+
+    def _reject(self, row: PartitionProduceResponse, topic: str | UUID, records: Buffer, error: Rejected) -> None:
+        self._count_records(records)
+        if error.code in rejected_batches.RETRIABLE:
+            self.broker.rejected_batches.note(topic, row.index, records)
+            self.has_rejected_batches = True
+        _report(self.broker, self.ctx, topic, row, error, self.response)
+
+    def _count_records(self, records: Buffer) -> None:
+        """Count the records of a batch that was not staged: checking them may have taken as long."""
+        if len(records) >= HEADER_SIZE:
+            self.checked_records += max(batch.header(records).count, 0)
 
 
-def _refused(
-    broker: Broker, ctx: RequestContext, topic: str | UUID, index: int, error: Rejected, response: ProduceResponse
-) -> PartitionProduceResponse:
-    row = PartitionProduceResponse(index, error.code, -1)
+def _report(
+    broker: Broker,
+    ctx: RequestContext,
+    topic: str | UUID,
+    row: PartitionProduceResponse,
+    error: Rejected,
+    response: ProduceResponse,
+) -> None:
+    """Fill in the row of a rejected batch."""
+    index = row.index
+    row.error_code = error.code
+    row.base_offset = -1
     if error.code in WITH_LOG_START:
         row.log_start_offset = broker.partition(topic, index).log.log_start_offset
     if isinstance(error, RecordsRejected):
@@ -300,7 +283,6 @@ def _refused(
     if leader is not None:
         row.current_leader = LeaderIdAndEpoch(*leader)
         _name(broker, ctx, leader[0], response)
-    return row
 
 
 def _name(broker: Broker, ctx: RequestContext, node: NodeId, response: ProduceResponse) -> None:

@@ -6,45 +6,24 @@ that it has received, then writes once.
 Source: KIP-98, KIP-101 (truncation by epoch, which the caller does), KAFKA-18723 (batches of a later epoch).
 """
 
-from collections.abc import Sequence
-from typing import NamedTuple, Protocol
+from collections.abc import Callable, Sequence
+from functools import partial
+from struct import Struct
+from typing import Final, NamedTuple, cast
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch
-from kcli_protocol.records.batch import Header
-from kcli_server.log.batch_examination import ExaminedBatch
-from kcli_server.log.batch_validator import BatchValidator, validator_for, writable
-from kcli_server.log.log_segment import LogSegment, SegmentLimits
+from kcli_protocol.records.batch import CONTROL, LENGTH_END, Header
+from kcli_server.log.batch_examination import ExamineBatch, ExaminedBatch
+from kcli_server.log.batch_validator import validator_for, writable
 from kcli_server.log.producer_state_entry import BatchMetadata
-from kcli_server.log.producer_state_manager import AppendOrigin, ProducerStateManager, read_marker
+from kcli_server.log.producer_state_manager import CLIENT, AppendOrigin, read_marker
 from kcli_server.log.truncatable_log import TruncatableLog
 from kcli_server.model.log_settings import LogSettings
 
-BatchPositions = Sequence[tuple[int, int, int]]  # of batches in a buffer: (the caller's key, begin, end)
-CheckedBatch = tuple[int, int, int, Header]  # of the leader: (position, size, last offset, header)
-
-
-class StageBatches(Protocol):
-    def __call__(
-        self,
-        data: memoryview,
-        run: BatchPositions,
-        base: int,
-        leader_epoch: int,
-        timestamp_ms: int,
-        pending: list[Buffer],
-        admission: BatchValidator,
-        producers: ProducerStateManager,
-        segment: LogSegment,
-        room: SegmentLimits,
-    ) -> tuple[list[int], int]:
-        """Assign offsets, from `base` on, to as many of the first batches of `run` as possible.
-
-        They are added to `pending`, and recorded in the active segment and in the producer state.
-        Returns the base offset of each batch, and the next offset.
-        """
-        ...
+# The first three fields of a batch are not part of its CRC: base offset, length, leader epoch.
+_stamp: Final = Struct(">qii").pack_into
 
 
 class Appended(NamedTuple):
@@ -60,6 +39,10 @@ class Appended(NamedTuple):
     duplicate: bool
 
 
+# Without the constructor that NamedTuple generates, which takes twice as long: every batch needs one.
+_appended: Final = cast(Callable[[tuple[int, int, int, int, bool]], Appended], partial(tuple.__new__, Appended))
+
+
 class AppendableLog(TruncatableLog):
     def _apply_settings(self, settings: LogSettings) -> None:
         super()._apply_settings(settings)
@@ -72,69 +55,49 @@ class AppendableLog(TruncatableLog):
         data: Buffer,
         leader_epoch: int,
         timestamp_ms: int,
-        *,
-        origin: AppendOrigin = AppendOrigin.CLIENT,
+        origin: AppendOrigin = CLIENT,
         zstd: bool = True,
         examined: ExaminedBatch | None = None,
-    ) -> Appended:
+    ) -> Appended | ExamineBatch:
         """Assign offsets to batches, as the leader; `write` makes them readable.
 
         data      one batch from a client or a coordinator; batches without producer id from a raft leader. A writable
                   buffer is stamped in place and kept: it must not change until `write`. Read-only bytes are copied
         zstd      whether the Produce version supports zstd
-        examined  the result of NeedsExamination
-        raises    Rejected; NeedsExamination: a worker process must examine the batch first. Then nothing has changed
+        examined  the result of the job that an earlier call has returned
+        returns   a job instead, if a worker process must examine a client's batch first. Then nothing has changed
+        raises    Rejected
         """
         if self.failed:
             self._raise_if_failed()
-        if origin is AppendOrigin.RAFT_LEADER:
+        if origin is CLIENT:
+            validated = self._validator.validate_client_batch(data, timestamp_ms, zstd, examined)
+            if type(validated) is ExamineBatch:
+                return validated
+            data, head = validated
+        elif origin is AppendOrigin.RAFT_LEADER:
             return self._stage_raft_batches(data, leader_epoch, timestamp_ms)
-        data, head = self._validator.validate(data, origin, timestamp_ms, zstd, examined)
+        else:
+            data, head = self._validator.validate_own_batch(data, timestamp_ms)
         if head.producer_id < 0:
-            base = self._stage_batch(data, head, len(data), leader_epoch, timestamp_ms)
-        elif head.is_control:
+            base = self._stage_batch(data, head, leader_epoch, timestamp_ms)
+        elif head.attributes & CONTROL:
             base = self._stage_marker(data, head, leader_epoch, timestamp_ms)
         else:
-            if self.producers.verifications and origin is AppendOrigin.CLIENT:
-                self.producers.check_pending_verification(head)
             duplicate = self.producers.check_batch(head, origin)
             if duplicate is not None:
                 return self._duplicate(duplicate)
-            base = self._stage_batch(data, head, len(data), leader_epoch, timestamp_ms)
+            base = self._stage_batch(data, head, leader_epoch, timestamp_ms)
             self.producers.update(head, base)
         append_time_ms = timestamp_ms if self._validator.append_time else -1
-        return Appended(base, self.leo - 1, append_time_ms, self.log_start_offset, False)
-
-    def stage_batches(
-        self, stage: StageBatches, data: memoryview, run: BatchPositions, leader_epoch: int, timestamp_ms: int
-    ) -> list[int]:
-        """Let the function `stage` stage as many of the clients' batches as it can, as `self.stage` would.
-
-        data     writable, and must not change until `write`; `run` has the positions of the batches in it
-        returns  the base offsets of the staged batches
-        """
-        if self.failed or leader_epoch != self.epochs.latest:
-            return []
-        bases, self.leo = stage(
-            data,
-            run,
-            self.leo,
-            leader_epoch,
-            timestamp_ms,
-            self._pending,
-            self._validator,
-            self.producers,
-            self._active,
-            self._room,
-        )
-        return bases
+        return _appended((base, self.leo - 1, append_time_ms, self.log_start_offset, False))
 
     def _stage_marker(self, data: Buffer, head: Header, leader_epoch: int, timestamp_ms: int) -> int:
         marker = read_marker(data, 0, head)
         if marker is None:
             raise Rejected(ErrorCode.INVALID_RECORD, "A control batch with a producer id must hold a marker.")
         self.producers.check_marker(head, marker)
-        base = self._stage_batch(data, head, len(data), leader_epoch, timestamp_ms)
+        base = self._stage_batch(data, head, leader_epoch, timestamp_ms)
         aborted = self.producers.complete_transaction(head, marker, base)
         if aborted is not None:
             self._active.txns.add(aborted)
@@ -148,23 +111,24 @@ class AppendableLog(TruncatableLog):
             raise Rejected(ErrorCode.INVALID_RECORD, "There must be whole record batches, without producer id.")
         first = self.leo
         for at, head in heads:
-            self._stage_batch(view[at : at + head.size], head, head.size, leader_epoch, timestamp_ms)
+            self._stage_batch(view[at : at + head.size], head, leader_epoch, timestamp_ms)
         return Appended(first, self.leo - 1, -1, self.log_start_offset, False)
 
     def _duplicate(self, original: BatchMetadata) -> Appended:
         return Appended(original.base_offset, original.last_offset, original.timestamp, self.log_start_offset, True)
 
-    def _stage_batch(self, data: Buffer, head: Header, size: int, leader_epoch: int, timestamp_ms: int) -> int:
+    def _stage_batch(self, data: Buffer, head: Header, leader_epoch: int, timestamp_ms: int) -> int:
         """Stage one checked batch; return its base offset."""
-        base = self.leo
+        base, size, max_timestamp = self.leo, len(data), head.max_timestamp
         last = base + head.last_offset_delta
-        self._roll_if_needed(size, last, head.max_timestamp, timestamp_ms)
+        if not self._active.note_if_fits(size, last, max_timestamp, self._room):
+            self._roll_if_needed(size, last, max_timestamp, timestamp_ms)
+            self._active.note_batch(size, last, max_timestamp)
         latest = self.epochs.latest
-        if leader_epoch != latest and (latest is None or leader_epoch > latest):
+        if latest is None or leader_epoch > latest:
             self.epochs.assign(leader_epoch, base)
-        stamped = data if type(data) is bytearray else writable(data)
-        batch.stamp(stamped, 0, base, leader_epoch)
-        self._active.note_batch(size, last, head.max_timestamp)
+        stamped = data if type(data) is memoryview and not data.readonly else writable(data)
+        _stamp(stamped, 0, base, size - LENGTH_END, leader_epoch)
         self._pending.append(stamped)
         self.leo = last + 1
         return base
@@ -178,14 +142,17 @@ class AppendableLog(TruncatableLog):
         origin: AppendOrigin = AppendOrigin.CLIENT,
         zstd: bool = True,
     ) -> Appended:
-        """Stage and write."""
+        """Stage and write a batch that needs no worker process."""
         appended = self.stage(data, leader_epoch, timestamp_ms, origin=origin, zstd=zstd)
+        assert isinstance(appended, Appended)
         self.write()
         return appended
 
     # -- as a follower
 
-    def append_as_follower(self, data: Buffer, timestamp_ms: int = 0, *, leader_epoch: int | None = None) -> None:
+    def append_as_follower(
+        self, data: Buffer, timestamp_ms: int = 0, *, leader_epoch: int | None = None, verified: Sequence[Header] = ()
+    ) -> None:
         """Append the leader's batches with their offsets and epochs; an incomplete batch at the end is ignored.
 
         A broker that loses its leadership while it sends a response may truncate its log and send what the next leader
@@ -194,69 +161,60 @@ class AppendableLog(TruncatableLog):
 
         Offsets may have gaps, as compaction leaves them, but must not decrease. Only an empty log accepts a first batch
         that begins before the log start and ends behind it, since a log start offset may lie within a batch.
-        Raises Rejected: CORRUPT_MESSAGE, OFFSET_OUT_OF_RANGE; then nothing has changed.
+
+        verified  the headers of all batches, if the caller has checked their CRCs
+        raises    Rejected: CORRUPT_MESSAGE, OFFSET_OUT_OF_RANGE; then nothing has changed.
         """
-        self._raise_if_failed()
-        self.finish_truncation()
-        view, expected, batches = memoryview(data), self.leo, []
-        straddling = self._straddling(view)
-        if straddling is not None:
-            expected = straddling
-        for at, size, _ in batch.frames(view):
-            head = batch.verify(view, at)
-            if leader_epoch is not None and head.partition_leader_epoch > leader_epoch:
-                break
-            if head.base_offset < expected:
-                raise Rejected(
-                    ErrorCode.OFFSET_OUT_OF_RANGE, f"Received offset {head.base_offset}, but expected {expected}."
-                )
-            if head.is_control and head.producer_id >= 0:
-                read_marker(view, at, head)  # raises here, before anything has changed
-            expected = head.next_offset
-            batches.append((at, size, expected - 1, head))
+        if self.failed or self.truncation is not None:
+            self._raise_if_failed()
+            self.finish_truncation()
+        view = memoryview(data)
+        straddling = self._straddling(view) if self.leo == self.log_start_offset else None
+        batches = _checked_batches(view, self.leo if straddling is None else straddling, leader_epoch, verified)
         if straddling is not None and batches:
             start = self.log_start_offset
             self.truncate_fully_and_start_at(straddling, timestamp_ms)
             self.log_start_offset = start
             with self.fence_on_error():
                 self.owner.checkpoint_now(self)
-        for at, size, last, head in batches:
-            if not self._active.note_if_fits(size, last, head.max_timestamp, self._room):
-                self._roll_if_needed(size, last, head.max_timestamp, timestamp_ms)
-                self._active.note_batch(size, last, head.max_timestamp)
+        for batch_data, last, head in batches:
+            if not self._active.note_if_fits(len(batch_data), last, head.max_timestamp, self._room):
+                self._roll_if_needed(len(batch_data), last, head.max_timestamp, timestamp_ms)
+                self._active.note_batch(len(batch_data), last, head.max_timestamp)
             latest = self.epochs.latest
             if latest is None or head.partition_leader_epoch > latest:
                 self.epochs.assign(head.partition_leader_epoch, head.base_offset)
-            self._pending.append(view[at : at + size])
+            self._pending.append(batch_data)
             self.leo = last + 1
-            aborted = self.producers.replay(head, view, at)
+            aborted = self.producers.replay(head, batch_data, 0)
             if aborted is not None:
                 self._active.txns.add(aborted)
         self.write()
 
-    def append_checked(self, data: memoryview, batches: Sequence[CheckedBatch], timestamp_ms: int) -> None:
-        """Append the leader's batches that are already checked.
-
-        Each is a whole batch with a correct CRC, of the latest epoch, without a marker or a transaction. The first one
-        begins at the LEO, and each of the others follows the one before it, in offsets and in `data`.
-        """
-        begin = 0  # of the batches that are recorded, but not staged yet: they are written in one piece
-        for at, size, last, head in batches:
-            if not self._active.note_if_fits(size, last, head.max_timestamp, self._room):
-                if at > begin:
-                    self._pending.append(data[begin:at])
-                    begin = at
-                self._roll_if_needed(size, last, head.max_timestamp, timestamp_ms)
-                self._active.note_batch(size, last, head.max_timestamp)
-            self.leo = last + 1
-            if head.producer_id >= 0:
-                self.producers.update(head, head.base_offset)
-        self._pending.append(data[begin:])
-        self.write()
-
     def _straddling(self, view: memoryview) -> int | None:
         """The base offset of the first batch, if the start of this empty log lies within it."""
-        if self.leo != self.log_start_offset or len(view) < batch.HEADER_SIZE:
+        if len(view) < batch.HEADER_SIZE:
             return None
         head = batch.header(view)
         return head.base_offset if head.base_offset < self.leo <= head.last_offset else None
+
+
+def _checked_batches(
+    view: memoryview, expected: int, leader_epoch: int | None, verified: Sequence[Header]
+) -> list[tuple[memoryview, int, Header]]:
+    """The batches that a follower appends, each with its last offset. None may begin before `expected`."""
+    batches: list[tuple[memoryview, int, Header]] = []
+    for at, size, base_offset in batch.frames(view):
+        batch_data = view[at : at + size]
+        head = verified[len(batches)] if verified else batch.verify(view, at)
+        if leader_epoch is not None and head.partition_leader_epoch > leader_epoch:
+            break
+        if base_offset < expected:
+            raise Rejected(
+                ErrorCode.OFFSET_OUT_OF_RANGE, f"Offset {base_offset} came where {expected} is the next one."
+            )
+        if head.attributes & CONTROL and head.producer_id >= 0:
+            read_marker(view, at, head)  # raises here, before anything has changed
+        expected = base_offset + head.last_offset_delta + 1
+        batches.append((batch_data, expected - 1, head))
+    return batches

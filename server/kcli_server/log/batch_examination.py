@@ -5,11 +5,12 @@ result with the current ones.
 """
 
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import NamedTuple, final
 
+from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.records import batch, build, compression, record_validation
-from kcli_protocol.records.batch import HEADER_SIZE, RecordsRejected
+from kcli_protocol.records import batch, build, compression, fast_reader, record_validation
+from kcli_protocol.records.batch import HEADER_SIZE, Header
 from kcli_protocol.values import value_class
 from kcli_server.ports import Disk
 
@@ -35,6 +36,7 @@ class ExaminedBatch(NamedTuple):
     data: bytes | None
 
 
+@final
 @value_class
 class ExamineBatch:
     """A job for the worker process: examine one batch whose header and CRC were checked."""
@@ -46,23 +48,24 @@ class ExamineBatch:
         """Decompress the batch and check all its records. Raises Rejected(INVALID_RECORD)."""
         head, (keyed, max_record_bytes, codec, level) = batch.header(self.data), self.demands
         try:
-            plain = compression.decompress(head.codec, memoryview(self.data)[HEADER_SIZE:])
-            record_validation.check_records(plain, head, keyed=keyed)
-        except Rejected as e:
-            raise as_invalid(e) from e
+            plain = decompressed(self.data, head, compression.MAX_DECOMPRESSED_BYTES)
+        except compression.TooLarge as e:
+            raise _as_invalid(e) from e
+        record_validation.check_records(plain, head, keyed)
         if max_record_bytes is not None:
             record_validation.check_record_sizes(plain, max_record_bytes)
         yield ExaminedBatch(self.demands, None if codec is None else build.recompress(self.data, codec, level))
 
 
-class NeedsExamination(Exception):
-    """A worker process must examine the batch before it can be staged."""
+def decompressed(data: Buffer, head: Header, max_bytes: int) -> bytes:
+    """A batch with decompressed records, to check them. Raises Rejected(INVALID_RECORD), TooLarge."""
+    try:
+        records = compression.decompress(head.codec, memoryview(data)[HEADER_SIZE:], max_bytes)
+    except compression.CorruptData as e:
+        raise _as_invalid(e) from e
+    return fast_reader.uncompressed_batch(records, head)
 
-    def __init__(self, examination: ExamineBatch) -> None:
-        super().__init__()
-        self.examination = examination
 
-
-def as_invalid(error: Rejected) -> Rejected:
+def _as_invalid(error: Rejected) -> Rejected:
     """The error for records that cannot be read although the CRC is right: sending them again does not help."""
-    return error if isinstance(error, RecordsRejected) else Rejected(ErrorCode.INVALID_RECORD, error.message)
+    return Rejected(ErrorCode.INVALID_RECORD, error.message)

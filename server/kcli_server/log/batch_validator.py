@@ -1,7 +1,7 @@
 """Validation of the batches that clients and coordinators append, and their conversion to the topic's settings.
 
-Every record of a client is inspected. If a batch would take more than a few milliseconds, NeedsExamination says what a
-worker process has to do first.
+Every record of a client is inspected. If a batch would take more than a few milliseconds, the result is the job
+that a worker process has to do first.
 Source: KIP-110 and KIP-390 (compression).
 """
 
@@ -10,15 +10,8 @@ from functools import lru_cache
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, batch_validation, build, compression, record_validation
-from kcli_protocol.records.batch import APPEND_TIME, HEADER_SIZE, NONE, ZSTD, Header
-from kcli_server.log.batch_examination import (
-    BatchRequirements,
-    ExamineBatch,
-    ExaminedBatch,
-    NeedsExamination,
-    as_invalid,
-)
-from kcli_server.log.producer_state_manager import AppendOrigin
+from kcli_protocol.records.batch import APPEND_TIME, CODEC_MASK, Header
+from kcli_server.log.batch_examination import BatchRequirements, ExamineBatch, ExaminedBatch, decompressed
 from kcli_server.model.log_settings import ARRAY_MAX, LogSettings
 
 MAX_RECORDS = 10_000  # of a batch that is inspected on the event loop; librdkafka's default batch.num.messages
@@ -30,7 +23,7 @@ class BatchValidator:
     """The checks for one topic's settings."""
 
     def __init__(self, settings: LogSettings) -> None:
-        self._settings = settings
+        self._segment_bytes = settings.segment_bytes
         self.append_time = settings.message_timestamp_type == "LogAppendTime"
         self._compacted = "compact" in settings.cleanup_policy
         compression = {"uncompressed": "none"}.get(settings.compression_type, settings.compression_type)
@@ -41,120 +34,98 @@ class BatchValidator:
             "lz4": settings.compression_lz4_level,
             "zstd": settings.compression_zstd_level,
         }.get(compression)
-        changes = self.append_time or self._compacted or self._codec is not None
-        # The largest batch that is appended unchanged; 0: there is none.
-        self.plain_bytes = 0 if changes else min(settings.max_message_bytes, settings.segment_bytes)
         limit = settings.max_decompressed_message_bytes
         self._max_record_bytes = limit if limit < ARRAY_MAX else None
-        self.last_plain_codec = ZSTD if self._max_record_bytes is None else NONE  # the same for codecs, by number
-        self.before_max_ms = settings.message_timestamp_before_max_ms
-        self.after_max_ms = settings.message_timestamp_after_max_ms
+        self._max_message_bytes = settings.max_message_bytes
+        # The largest batch that is stored as it is; 0: the topic may change all batches.
+        self._max_unchanged_bytes = 0 if self.append_time or self._codec is not None else settings.segment_bytes
+        self._before_max_ms = settings.message_timestamp_before_max_ms
+        self._after_max_ms = settings.message_timestamp_after_max_ms
 
-    def validate(
-        self, data: Buffer, origin: AppendOrigin, timestamp_ms: int, zstd: bool, examined: ExaminedBatch | None = None
-    ) -> tuple[Buffer, Header]:
-        """Check one batch from a client or a coordinator; return it as the topic's settings require.
+    def validate_client_batch(
+        self, data: Buffer, timestamp_ms: int, zstd: bool, examined: ExaminedBatch | None
+    ) -> tuple[Buffer, Header] | ExamineBatch:
+        """Check one batch with all its records; return it as the topic's settings require. Raises Rejected.
 
-        examined  the result of NeedsExamination
-        raises    Rejected, NeedsExamination
+        If that would take too long, return the job for a worker process, whose result is `examined` in the next call.
         """
-        settings = self._settings
-        if origin is AppendOrigin.CLIENT:
-            times = None if self.append_time else (timestamp_ms - self.before_max_ms, timestamp_ms + self.after_max_ms)
-            head = batch_validation.check_batch(data, settings.max_message_bytes, zstd=zstd, times=times)
-            if examined is None or examined.demands != self._requirements(head):
-                self._inspect_client_batch(data, head)
-            elif examined.data is not None:
-                data, head = examined.data, batch.header(examined.data)
-                self._check_size(head.size)
-        else:
-            head = batch.verify(data)
-            if head.size != len(data):
-                raise Rejected(ErrorCode.INVALID_RECORD, "There must be exactly one record batch.")
-            if not head.is_control:
-                self._check_size(head.size)
-        if self._needs_recompression(head) or self.append_time or head.attributes & APPEND_TIME:
-            max_bytes = MAX_RECODED_BYTES if origin is AppendOrigin.CLIENT else compression.MAX_DECOMPRESSED_BYTES
-            data, head = self._transform(data, head, timestamp_ms, max_bytes)
-        if len(data) > settings.segment_bytes:
-            raise Rejected(
-                ErrorCode.RECORD_LIST_TOO_LARGE,
-                f"The batch has {len(data)} bytes, more than the segment size of {settings.segment_bytes}.",
-            )
-        return data, head
-
-    def has_valid_records(self, data: Buffer) -> bool:
-        """Whether a batch with a valid header is small enough to be inspected here, and all its records are valid."""
+        times = None if self.append_time else (timestamp_ms - self._before_max_ms, timestamp_ms + self._after_max_ms)
+        head = batch_validation.check_batch(data, self._max_message_bytes, zstd, times)
+        attributes, size = head.attributes, len(data)
         try:
-            return self._inspect(data, batch.header(data))
-        except Rejected:
-            return False
+            if examined is not None and examined.demands == self._requirements(head):
+                if examined.data is not None:
+                    data, head = examined.data, batch.header(examined.data)
+                    self._check_size(head.size)
+            elif head.count > MAX_RECORDS or (size > MAX_RECODED_BYTES and self._needs_recompression(head)):
+                return self._examination(data, head)
+            elif attributes & CODEC_MASK:
+                self._check_compressed_records(data, head)
+            else:
+                record_validation.check_records(data, head, self._compacted)
+            if size <= self._max_unchanged_bytes and not attributes & APPEND_TIME:
+                return data, head
+            return self._as_stored(data, head, timestamp_ms, MAX_RECODED_BYTES)
+        except compression.TooLarge:
+            return self._examination(data, head)
+
+    def _check_compressed_records(self, data: Buffer, head: Header) -> None:
+        """Raises Rejected(INVALID_RECORD); TooLarge if that would take too long."""
+        plain = decompressed(data, head, MAX_BYTES)
+        record_validation.check_records(plain, head, self._compacted)
+        if self._max_record_bytes is not None:
+            record_validation.check_record_sizes(plain, self._max_record_bytes)
+
+    def validate_own_batch(self, data: Buffer, timestamp_ms: int) -> tuple[Buffer, Header]:
+        """The same for a batch of a coordinator, whose records are not checked."""
+        head = batch.verify(data)
+        if head.size != len(data):
+            raise Rejected(ErrorCode.INVALID_RECORD, "There must be exactly one record batch.")
+        if not head.is_control:
+            self._check_size(head.size)
+        return self._as_stored(data, head, timestamp_ms, compression.MAX_DECOMPRESSED_BYTES)
 
     def _needs_recompression(self, head: Header) -> bool:
         return self._codec is not None and self._codec != head.codec and not head.is_control
 
-    def _record_limit(self, head: Header) -> int | None:
-        """The size of the largest record that this batch may have, if there is a limit.
-
-        As in Apache Kafka, only compressed batches have one.
-        """
-        return self._max_record_bytes if head.codec else None
-
     def _requirements(self, head: Header) -> BatchRequirements:
         codec, level = (self._codec, self._level) if self._needs_recompression(head) else (None, None)
-        return BatchRequirements(self._compacted, self._record_limit(head), codec, level)
+        # As in Apache Kafka, only compressed batches have a limit for their records.
+        return BatchRequirements(self._compacted, self._max_record_bytes if head.codec else None, codec, level)
 
-    def _needs_examination(self, data: Buffer, head: Header) -> NeedsExamination:
-        return NeedsExamination(ExamineBatch(bytes(data), self._requirements(head)))
-
-    def _inspect_client_batch(self, data: Buffer, head: Header) -> None:
-        """Check all records, or leave that to a worker process. Raises Rejected(INVALID_RECORD), NeedsExamination."""
-        is_slow_to_recompress = head.size > MAX_RECODED_BYTES and self._needs_recompression(head)
-        if is_slow_to_recompress or not self._inspect(data, head):
-            raise self._needs_examination(data, head)
-
-    def _inspect(self, data: Buffer, head: Header) -> bool:
-        """Check all records of a batch; return False if that would take too long. Raises Rejected(INVALID_RECORD)."""
-        if head.count > MAX_RECORDS:
-            return False
-        records: Buffer = memoryview(data)[HEADER_SIZE:]
-        try:
-            if head.codec:
-                records = compression.decompress(head.codec, records, MAX_BYTES)
-            record_validation.check_records(records, head, keyed=self._compacted)
-        except compression.TooLarge:
-            return False
-        except Rejected as e:
-            raise as_invalid(e) from e
-        if (max_record_bytes := self._record_limit(head)) is not None:
-            record_validation.check_record_sizes(records, max_record_bytes)
-        return True
+    def _examination(self, data: Buffer, head: Header) -> ExamineBatch:
+        return ExamineBatch(bytes(data), self._requirements(head))
 
     def _check_size(self, size: int) -> None:
-        limit = self._settings.max_message_bytes
+        limit = self._max_message_bytes
         if size > limit:
             raise Rejected(
                 ErrorCode.MESSAGE_TOO_LARGE,
                 f"The record batch has {size} bytes, which exceeds the maximum configured value of {limit}.",
             )
 
-    def _transform(self, data: Buffer, head: Header, timestamp_ms: int, max_bytes: int) -> tuple[Buffer, Header]:
+    def _as_stored(self, data: Buffer, head: Header, timestamp_ms: int, max_bytes: int) -> tuple[Buffer, Header]:
         """Give a batch the topic's compression and timestamp type.
 
-        max_bytes  more than this is not compressed here: raises NeedsExamination
+        Raises Rejected; TooLarge if more than `max_bytes` would have to be compressed.
         """
         if self._codec is not None and self._needs_recompression(head):
-            try:
-                data = build.recompress(data, self._codec, self._level, max_bytes)
-            except compression.TooLarge:
-                raise self._needs_examination(data, head) from None
+            data = build.recompress(data, self._codec, self._level, max_bytes)
             self._check_size(len(data))
-        changed = writable(data)
-        if self.append_time:
-            build.restamp_append_time(changed, timestamp_ms)
-        elif head.attributes & APPEND_TIME:
-            build.restamp_create_time(changed)
-        return changed, batch.header(changed)
+            head = batch.header(data)
+        if self.append_time or head.attributes & APPEND_TIME:
+            data = writable(data)
+            if self.append_time:
+                build.restamp_append_time(data, timestamp_ms)
+            else:
+                build.restamp_create_time(data)
+            head = batch.header(data)
+        if len(data) > self._segment_bytes:
+            raise Rejected(
+                ErrorCode.RECORD_LIST_TOO_LARGE,
+                f"The batch has {len(data)} bytes, more than the segment size of {self._segment_bytes}.",
+            )
+        return data, head
 
 
 @lru_cache(maxsize=256)

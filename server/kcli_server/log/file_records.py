@@ -24,6 +24,7 @@ class LogOfRecords(Protocol):
     """What batches need of their log while they are sent."""
 
     hw: int  # only batches below the high watermark are sent without a copy
+    leo: int
 
     def fence_on_error(self) -> AbstractContextManager[None]: ...
 

@@ -14,11 +14,12 @@ UNDEFINED = (-1, -1)
 class LeaderEpochCache:
     """Epochs and their first offsets, both strictly growing."""
 
-    __slots__ = ("_epochs", "_starts", "dirty")
+    __slots__ = ("_epochs", "_starts", "dirty", "latest")
 
     def __init__(self, entries: Iterable[tuple[int, int]] = ()) -> None:
         self._epochs: list[int] = []
         self._starts: list[int] = []
+        self.latest: int | None = None
         for epoch, start in entries:
             self.assign(epoch, start)
         self.dirty = False  # whether the file is out of date
@@ -27,11 +28,7 @@ class LeaderEpochCache:
         """Replace all entries."""
         if entries != self.entries:
             self._epochs, self._starts = [epoch for epoch, _ in entries], [start for _, start in entries]
-            self.dirty = True
-
-    @property
-    def latest(self) -> int | None:
-        return self._epochs[-1] if self._epochs else None
+            self._on_changed()
 
     @property
     def entries(self) -> list[tuple[int, int]]:
@@ -47,7 +44,7 @@ class LeaderEpochCache:
         del self._starts[at:]
         self._epochs.append(epoch)
         self._starts.append(start)
-        self.dirty = True
+        self._on_changed()
 
     def end_offset_for(self, epoch: int, leo: int) -> tuple[int, int]:
         """Where the largest known epoch <= `epoch` ends: (that epoch, exclusive end offset).
@@ -73,7 +70,7 @@ class LeaderEpochCache:
         if keep < len(self._starts):
             del self._epochs[keep:]
             del self._starts[keep:]
-            self.dirty = True
+            self._on_changed()
 
     def truncate_start(self, offset: int) -> None:
         """Forget the epochs that end at `offset` or before it; the oldest one left begins there at the earliest."""
@@ -86,6 +83,8 @@ class LeaderEpochCache:
         self.dirty = True
 
     def clear(self) -> None:
-        self.dirty = self.dirty or bool(self._epochs)
-        self._epochs.clear()
-        self._starts.clear()
+        self.replace([])
+
+    def _on_changed(self) -> None:
+        self.latest = self._epochs[-1] if self._epochs else None
+        self.dirty = True

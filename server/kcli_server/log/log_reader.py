@@ -95,7 +95,10 @@ class LogReader:
     ) -> LogSlice[Piece]:
         file, room = segment.file(), min(max(max_bytes, HEADER_SIZE), segment.written - position)
         data = file.pread(room, position) if room <= at_once else b""
-        size, next_offset = _whole(segment, position, data, room, offset, end)
+        if end == log.leo and segment is self._segments.active and position + room == segment.size:
+            size, next_offset = room, end  # all the rest of the log, as for every reader that keeps up
+        else:
+            size, next_offset = _whole(segment, position, data, room, offset, end)
         if size == 0 or size > max_bytes:
             # The first batch is larger than max_bytes, or extends beyond `end`.
             size, first = 0, data or file.pread(HEADER_SIZE, position)

@@ -14,6 +14,7 @@ from typing import NamedTuple, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records.batch import HEADER_SIZE, Header, header
+from kcli_protocol.values import value_class
 from kcli_server.log import batch_scan, file_names, offset_index, time_index, txn_index
 from kcli_server.log.batch_scan import MAX_RELATIVE_OFFSET
 from kcli_server.log.offset_index import NO_ENTRY, OffsetIndex
@@ -31,7 +32,8 @@ HEADERS_A_TURN = 2_000  # some 5 ms
 UNINDEXED_BYTES = 1 << 20  # an index that lacks no more than this at the end of the segment is good enough
 
 
-class SegmentLimits(NamedTuple):
+@value_class
+class SegmentLimits:
     """The limits that end a segment: topic settings segment.bytes, segment.ms, segment.index.bytes."""
 
     segment_bytes: int
@@ -327,9 +329,7 @@ class LogSegment:
         if max_timestamp > largest[0]:
             self._max_timestamp = largest = (max_timestamp, last_offset)
         if self._since_index > self.interval:
-            offsets.add(last_offset - self.base, self.size)
-            self.times.add(largest[0], largest[1] - self.base)
-            self._since_index = 0
+            self._add_index_entries(offsets, last_offset, largest)
         if self.size == 0:
             self._first_timestamp = max_timestamp
         self.size += size
@@ -340,27 +340,30 @@ class LogSegment:
 
         Returns False if the caller must check that.
         """
-        offsets, times, first, largest = self._offsets, self._times, self._first_timestamp, self._max_timestamp
-        position, relative, since = self.size, last_offset - self.base, self._since_index
-        if offsets is None or times is None or first is None or largest is None or first < 0 or position == 0:
-            return False
-        index_offsets = offsets.offsets
+        offsets, first, largest = self._offsets, self._first_timestamp, self._max_timestamp
         if (
-            position + size > room.segment_bytes
+            offsets is None
+            or largest is None
+            or first is None
+            or first < 0  # the segment is empty, or counts its age from its creation
+            or self.size + size > room.segment_bytes
             or max_timestamp - first > room.roll_ms
-            or len(index_offsets) >= room.entries
-            or relative > MAX_RELATIVE_OFFSET
+            or len(offsets.offsets) >= room.entries
+            or last_offset - self.base > MAX_RELATIVE_OFFSET
         ):
             return False
         if max_timestamp > largest[0]:
             self._max_timestamp = largest = (max_timestamp, last_offset)
-        if since > self.interval:
-            index_offsets.append(relative)
-            offsets.positions.append(position)
-            times.add(largest[0], largest[1] - self.base)
-            since = 0
-        self.size, self._since_index = position + size, since + size
+        if self._since_index > self.interval:
+            self._add_index_entries(offsets, last_offset, largest)
+        self.size += size
+        self._since_index += size
         return True
+
+    def _add_index_entries(self, offsets: OffsetIndex, last_offset: int, largest: tuple[int, int]) -> None:
+        offsets.add(last_offset - self.base, self.size)
+        self.times.add(largest[0], largest[1] - self.base)
+        self._since_index = 0
 
     @property
     def max_timestamp(self) -> tuple[int, int]:

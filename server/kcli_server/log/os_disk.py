@@ -93,17 +93,14 @@ class OsFile:
             return None
 
     def pwritev(self, buffers: Sequence[Buffer], offset: int) -> int:
-        total = sum(map(len, buffers))
-        if len(buffers) <= MAX_BUFFERS:
-            written = os.pwritev(self._fd, buffers, offset)
-            if written == total:
-                return total
-            buffers = _remaining(buffers, written)
-            offset += written
-        while buffers:
+        if len(buffers) == 1:
+            total = len(buffers[0])
+            written = os.pwrite(self._fd, buffers[0], offset)
+        else:
+            total = sum(map(len, buffers))
             written = os.pwritev(self._fd, buffers[:MAX_BUFFERS], offset)
-            buffers = _remaining(buffers, written)
-            offset += written
+        while written < total:
+            written += os.pwritev(self._fd, _remaining(buffers, written)[:MAX_BUFFERS], offset + written)
         return total
 
     def truncate(self, size: int) -> None:

@@ -9,12 +9,12 @@ Source: KIP-98, KIP-360 (an unknown producer may go on with its sequence), KIP-8
 from collections.abc import Iterable
 from enum import Enum
 from struct import Struct
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import body
-from kcli_protocol.records.batch import MAX_SEQUENCE, TRANSACTIONAL, Header
+from kcli_protocol.records.batch import CONTROL, MAX_SEQUENCE, TRANSACTIONAL, Header
 from kcli_server.log.producer_snapshot_format import SnapshotEntry
 from kcli_server.log.producer_state_entry import (
     NONE,
@@ -41,6 +41,9 @@ class AppendOrigin(Enum):
     REPLICATION = "replication"  # nothing: the leader has checked
 
 
+CLIENT: Final = AppendOrigin.CLIENT  # for the checks of each batch: looking up a member of an Enum is slow
+
+
 class Marker(NamedTuple):
     kind: int  # ABORT, COMMIT
     coordinator_epoch: int
@@ -59,9 +62,6 @@ class ProducerStateManager:
     def __contains__(self, producer_id: int) -> bool:
         return producer_id in self._producers
 
-    def get(self, producer_id: int) -> ProducerStateEntry | None:
-        return self._producers.get(producer_id)
-
     # -- checks before an append
 
     def check_batch(self, head: Header, origin: AppendOrigin) -> BatchMetadata | None:
@@ -71,22 +71,21 @@ class ProducerStateManager:
         Raises Rejected: OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE.
         """
         producer = self._producers.get(head.producer_id)
+        if origin is CLIENT and self.verifications.by_producer:
+            self.check_pending_verification(head)
         if producer is None:
             return None
         sequence = head.base_sequence
-        epoch = head.producer_epoch
-        if origin is AppendOrigin.CLIENT:
-            if epoch == producer.epoch:
-                if sequence != (producer.last_sequence + 1) & MAX_SEQUENCE:
-                    last = head.last_sequence
-                    for batch in producer.batches:
-                        if batch.base_sequence == sequence and batch.last_sequence == last:
-                            return batch
-                    raise out_of_order(head, f"{producer.last_sequence} (current end sequence number)")
-            elif epoch > producer.epoch and sequence != 0:
+        if head.producer_epoch != producer.epoch:
+            self._check_epoch(producer, head.producer_epoch)
+            if origin is CLIENT and sequence != 0:
                 raise out_of_order(head, f"epoch {producer.epoch} (current producer epoch)")
-        if epoch < producer.epoch:
-            self._check_epoch(producer, epoch)
+        elif origin is CLIENT and sequence != (producer.last_sequence + 1) & MAX_SEQUENCE:
+            last = head.last_sequence
+            for batch in producer.batches:
+                if batch.base_sequence == sequence and batch.last_sequence == last:
+                    return batch
+            raise out_of_order(head, f"{producer.last_sequence} (current end sequence number)")
         if producer.txn_first_offset >= 0 and not head.attributes & TRANSACTIONAL:
             raise Rejected(
                 ErrorCode.INVALID_TXN_STATE,
@@ -140,16 +139,15 @@ class ProducerStateManager:
 
     def update(self, head: Header, base_offset: int) -> None:
         """Record a data batch that is in the log at `base_offset`."""
-        _, _, _, _, _, attributes, delta, _, timestamp, producer_id, epoch, sequence, _ = head
-        producer = self._producers.get(producer_id)
-        if producer is None or producer.epoch != epoch:
-            producer = self._of(producer_id, epoch)
-        producer.note_batch(sequence, delta, base_offset, timestamp)
-        if attributes & TRANSACTIONAL and producer.txn_first_offset < 0:
-            producer.txn_first_offset = base_offset
-            self._open[head.producer_id] = base_offset
-        if self.verifications and attributes & TRANSACTIONAL:
-            self.verifications.transaction_started(producer_id, epoch)
+        producer = self._producers.get(head.producer_id)
+        if producer is None or producer.epoch != head.producer_epoch:
+            producer = self._of(head.producer_id, head.producer_epoch)
+        producer.note_batch(head.base_sequence, head.last_offset_delta, base_offset, head.max_timestamp)
+        if head.attributes & TRANSACTIONAL:
+            if producer.txn_first_offset < 0:
+                producer.txn_first_offset = base_offset
+                self._open[head.producer_id] = base_offset
+            self.verifications.transaction_started(head.producer_id, head.producer_epoch)
 
     def complete_transaction(self, head: Header, marker: Marker, offset: int) -> AbortedTxn | None:
         """Record a marker at `offset`; return the entry for the transaction index, if it needs one."""
@@ -171,7 +169,7 @@ class ProducerStateManager:
         """Record a batch that is in the log already; it begins at data[at:]."""
         if head.producer_id < 0:
             return None
-        if head.is_control:
+        if head.attributes & CONTROL:
             marker = read_marker(data, at, head)
             return self.complete_transaction(head, marker, head.base_offset) if marker else None
         self.update(head, head.base_offset)

@@ -153,7 +153,7 @@ class SegmentedLog:
             return
         active = self._active
         try:
-            active.file().pwritev(pending, active.written)
+            self.files.file(active).pwritev(pending, active.written)
         except OSError as error:
             self._fail(error)
         active.written = active.size
@@ -211,8 +211,8 @@ class SegmentedLog:
 
     def roll_needs_sync(self, size: int) -> bool:
         """Whether a batch of this size causes a roll that waits for a sync: call `sync_before_roll` first."""
-        settings, written = self._settings, self._active.size
-        return written + size > settings.segment_bytes and written > 0 and "compact" in settings.cleanup_policy
+        settings = self._settings
+        return "compact" in settings.cleanup_policy and 0 < self._active.size > settings.segment_bytes - size
 
     def sync_before_roll(self, on_done: Callable[[], None]) -> SyncJob:
         """Sync what the next roll needs on disk, so that the roll itself waits only briefly."""

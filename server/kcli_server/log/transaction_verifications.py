@@ -39,46 +39,43 @@ class PendingVerification:
 
 class TransactionVerifications:
     def __init__(self) -> None:
-        self._pending: dict[int, PendingVerification] = {}  # by producer id, oldest first
-
-    def __len__(self) -> int:
-        return len(self._pending)
+        self.by_producer: dict[int, PendingVerification] = {}  # oldest first
 
     def add(self, producer_id: int, epoch: int, sequence: int, *, starts_at_zero: bool = False) -> PendingVerification:
         """Record a verification for a producer that has no open transaction here."""
-        verification = self._pending.get(producer_id)
+        verification = self.by_producer.get(producer_id)
         if verification is not None:
             verification.add_batch(epoch, sequence)
             return verification
-        if len(self._pending) >= MAX_PENDING:
-            del self._pending[next(iter(self._pending))]
-        verification = self._pending[producer_id] = PendingVerification(epoch, sequence, starts_at_zero)
+        if len(self.by_producer) >= MAX_PENDING:
+            del self.by_producer[next(iter(self.by_producer))]
+        verification = self.by_producer[producer_id] = PendingVerification(epoch, sequence, starts_at_zero)
         return verification
 
     def pending(self, producer_id: int) -> PendingVerification | None:
-        return self._pending.get(producer_id)
+        return self.by_producer.get(producer_id)
 
     def transaction_started(self, producer_id: int, epoch: int) -> None:
         """The producer's transaction of this epoch is open now."""
-        verification = self._pending.get(producer_id)
+        verification = self.by_producer.get(producer_id)
         if verification is not None and verification.epoch <= epoch:
-            del self._pending[producer_id]
+            del self.by_producer[producer_id]
 
     def transaction_ended(self, producer_id: int, epoch: int) -> None:
         """A marker of this epoch is written. With transactions v2 that is the epoch of the next transaction."""
-        verification = self._pending.get(producer_id)
+        verification = self.by_producer.get(producer_id)
         if verification is not None and verification.epoch <= epoch - verification.starts_at_zero:
-            del self._pending[producer_id]
+            del self.by_producer[producer_id]
 
     def clear(self) -> None:
-        self._pending.clear()
+        self.by_producer.clear()
 
     def check(self, head: Header, batches: Sequence[Numbered]) -> None:
         """Refuse a batch that would overtake one that waits; `batches` are the producer's latest ones.
 
         Raises Rejected(OUT_OF_ORDER_SEQUENCE_NUMBER).
         """
-        verification, sequence = self._pending.get(head.producer_id), head.base_sequence
+        verification, sequence = self.by_producer.get(head.producer_id), head.base_sequence
         if verification is None or not head.attributes & TRANSACTIONAL:
             return
         if any(batch.base_sequence == sequence for batch in batches):

@@ -120,10 +120,8 @@ class PartitionFollower:
         """The leader answered the fetch from `position`."""
         if position != self.position:
             return ()
-        if row.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
-            return (Locate(),)
         if row.error_code:
-            return (BackOff(),)
+            return (Locate(),) if row.error_code == ErrorCode.OFFSET_OUT_OF_RANGE else (BackOff(),)
         diverging = row.diverging_epoch
         if diverging.end_offset >= 0:
             return self._diverged(diverging.epoch, diverging.end_offset)
@@ -163,12 +161,11 @@ class PartitionFollower:
         """The leader reports its high watermark and log start, and our log agrees with its own as far as it reaches."""
         effects: tuple[Effect, ...] = ()
         self.leader_hw = hw
-        hw = min(hw, self._log.leo)
-        if hw > self.hw:
-            self.hw = hw
-            effects = (HwAdvanced(hw),)
-        start = min(log_start_offset, self._log.leo)
-        if start > self._log.log_start_offset:
+        if self.hw < hw and self.hw < self._log.leo:
+            self.hw = min(hw, self._log.leo)
+            effects = (HwAdvanced(self.hw),)
+        if self._log.log_start_offset < log_start_offset and self._log.log_start_offset < self._log.leo:
+            start = min(log_start_offset, self._log.leo)
             self.hw = max(self.hw, start)
             effects += (LogStartAdvanced(start),)
         return effects

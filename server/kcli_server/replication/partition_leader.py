@@ -18,14 +18,15 @@ Source: KIP-101 (epochs), KIP-497 (AlterPartition), KIP-841 (which brokers may j
 
 from collections.abc import Collection
 from dataclasses import dataclass
-from typing import NamedTuple, Protocol
+from typing import Protocol
 
 from kcli_protocol.ids import LeaderEpoch, NodeId
 from kcli_protocol.values import value_class
 from kcli_server.replication.replica_selector import Readable
 
 
-class HwAdvanced(NamedTuple):
+@value_class
+class HwAdvanced:
     """Records below `hw` are committed: answer produce requests, wake waiting fetches."""
 
     hw: int
@@ -95,10 +96,13 @@ class PartitionLeader:
         self._proposed: frozenset[NodeId] | None = None
         self._sent = False  # an unsent proposal can still be extended
         self._followers = {r: _Follower(caught_up_ms=now_ms if r in isr else 0) for r in replicas if r != node}
+        self._update_isr_state()
 
-    @property
-    def maximal_isr(self) -> frozenset[NodeId]:
-        return self.isr if self._proposed is None else self.isr | self._proposed
+    def _update_isr_state(self) -> None:
+        """Called after each change of the replicas, the ISR or the proposal; every append and fetch reads these."""
+        self.maximal_isr = self.isr if self._proposed is None else self.isr | self._proposed
+        self.below_min_isr = len(self.isr) < self.min_isr
+        self._awaited = [follower for replica, follower in self._followers.items() if replica in self.maximal_isr]
 
     @property
     def replicas(self) -> int:
@@ -111,15 +115,11 @@ class PartitionLeader:
         return min(self._wanted_min_isr, self.replicas)
 
     @property
-    def below_min_isr(self) -> bool:
-        return len(self.isr) < self._wanted_min_isr and len(self.isr) < self.min_isr
-
-    @property
     def caught_up(self) -> bool:
         """Whether all that earlier leaders committed is known to be committed (KIP-207)."""
         return self.hw >= self.epoch_start
 
-    def appended(self, leo: int) -> tuple[Effect, ...]:
+    def appended(self, leo: int) -> tuple[HwAdvanced, ...]:
         """The local log now ends at `leo`."""
         assert leo >= self.leo
         self.leo = leo
@@ -130,7 +130,6 @@ class PartitionLeader:
         replica: NodeId,
         offset: int,
         now_ms: int,
-        *,
         log_start_offset: int = -1,
         broker_epoch: int = -1,
         eligible: bool = True,
@@ -143,13 +142,18 @@ class PartitionLeader:
         f = self._followers.get(replica)
         if f is None or not self.is_current_replica(replica, broker_epoch):
             return ()
-        f.end_rest()
-        f.broker_epoch, f.log_start_offset = max(f.broker_epoch, broker_epoch), log_start_offset
+        if f.rests_in is not None:
+            f.end_rest()
+        if broker_epoch > f.broker_epoch:
+            f.broker_epoch = broker_epoch
+        f.log_start_offset = log_start_offset
         if offset >= self.leo:
             f.caught_up_ms = now_ms
         elif offset >= f.leader_leo_at_fetch:
             f.caught_up_ms = max(f.caught_up_ms, f.fetched_ms)
-        f.leo, f.fetched_ms, f.leader_leo_at_fetch = min(offset, self.leo), now_ms, self.leo
+        f.leo = offset if offset < self.leo else self.leo
+        f.fetched_ms = now_ms
+        f.leader_leo_at_fetch = self.leo
         if eligible and replica not in self.maximal_isr and offset >= max(self.hw, self.epoch_start):
             f.caught_up_ms = now_ms  # it joins as a replica that keeps up, and is not dropped at the next tick
             return self._propose_with(replica) + self._advance_hw()
@@ -196,6 +200,7 @@ class PartitionLeader:
         former = self._followers
         self._followers = {r: former.get(r) or _Follower(caught_up_ms=now_ms) for r in replicas if r != self.node}
         self.isr, self.partition_epoch, self._proposed, self._sent = isr, partition_epoch, None, False
+        self._update_isr_state()
         return self._advance_hw()
 
     def recovering(self) -> tuple[Effect, ...]:
@@ -209,10 +214,12 @@ class PartitionLeader:
     def proposal_refused(self) -> tuple[Effect, ...]:
         """The controller certainly did not commit the proposal; a lost response is no refusal."""
         self._proposed, self._sent = None, False
+        self._update_isr_state()
         return self._advance_hw()
 
     def min_isr_set(self, min_isr: int) -> tuple[Effect, ...]:
         self._wanted_min_isr = min_isr
+        self._update_isr_state()
         return self._advance_hw()
 
     def follower_leo(self, replica: NodeId) -> int | None:
@@ -248,18 +255,20 @@ class PartitionLeader:
         if self._sent:
             return ()
         self._proposed = (self._proposed or self.isr) | {replica}
+        self._update_isr_state()
         return (ProposeIsr(self._proposed, self.partition_epoch),)
 
     def _propose(self, isr: frozenset[NodeId]) -> tuple[Effect, ...]:
         if self._proposed is not None:  # one proposal in flight at a time
             return ()
         self._proposed = isr
+        self._update_isr_state()
         return (ProposeIsr(isr, self.partition_epoch),)
 
-    def _advance_hw(self) -> tuple[Effect, ...]:
-        hw, isr = self.leo, self.maximal_isr
-        for replica, follower in self._followers.items():
-            if follower.leo < hw and replica in isr:
+    def _advance_hw(self) -> tuple[HwAdvanced, ...]:
+        hw = self.leo
+        for follower in self._awaited:
+            if follower.leo < hw:
                 hw = follower.leo
         if hw <= self.hw or self.below_min_isr:
             return ()

@@ -34,6 +34,7 @@ from kcli_server.broker.coordinators.shard_loading import load
 from kcli_server.broker.coordinators.shard_timers import ShardTimers, ShardTurns
 from kcli_server.broker.partitions.log_flush import wait_until_flushed
 from kcli_server.broker.partitions.partition import Partition
+from kcli_server.log.batch_examination import ExamineBatch
 from kcli_server.log.partition_log import Appended, AppendOrigin, StorageFailed
 from kcli_server.model.coordination import Answer, Cancel, Core, Decision, Entry, Now, Producer, Timer
 from kcli_server.net.service import AfterWrite
@@ -43,7 +44,7 @@ logger = logging.getLogger(__name__)
 
 C = TypeVar("C", bound=Core)
 R = TypeVar("R")
-Append = Callable[..., Appended]  # Partition.append, or Partition.stage
+Append = Callable[..., Appended | ExamineBatch]  # Partition.append, or Partition.stage
 
 FREE_PART = 64  # a new segment is begun when less than 1/64 of the present one is free
 RETRY_MS = 500  # for timers whose records could not be appended
@@ -277,6 +278,7 @@ class CoordinatorShard(Generic[C]):
             if refused.code in TOO_LARGE:
                 logger.error("%s: the records of a request are too large for one batch: %s", self.partition, refused)
             raise Rejected(CLIENT_ERRORS.get(refused.code, refused.code), refused.message) from refused
+        assert isinstance(appended, Appended), "only batches of clients are examined"
         self._end = appended.last_offset + 1
         if self._rolling is None and self._nearly_full():
             self._rolling = asyncio.get_running_loop().create_task(self._roll())

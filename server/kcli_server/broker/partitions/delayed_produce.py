@@ -1,7 +1,7 @@
 """The response to a Produce request, once its batches are written, and replicated with acks=all."""
 
 from collections.abc import Awaitable
-from typing import NamedTuple
+from typing import Final
 
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import LeaderEpoch
@@ -10,16 +10,11 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.broker.partitions.purgatory import ReplicationWait
 from kcli_server.net.service import AfterWrite
 
-ALL = -1
-
-
-class StagedBatch(NamedTuple):
-    """A staged batch. Its row of the response is valid once the batch is written, or replicated."""
-
-    row: PartitionProduceResponse
-    partition: Partition
-    leader_epoch: LeaderEpoch
-    next_offset: int
+ALL: Final = -1
+RECORDS_PER_TURN: Final = 20_000  # checking them takes about 5 ms; further batches wait for the loop's next turn
+# A row of the response, which is valid once the batch is written or replicated; the batch's partition, its leader epoch
+# and the offset after the batch.
+StagedBatch = tuple[PartitionProduceResponse, Partition, LeaderEpoch, int]
 
 
 class DelayedProduce(AfterWrite[ProduceResponse | Awaitable[ProduceResponse]]):

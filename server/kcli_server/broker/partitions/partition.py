@@ -14,7 +14,7 @@ Source: KIP-101, KIP-279, KIP-320 (epochs), KIP-392, KIP-497, KIP-966.
 """
 
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import assert_never, cast
@@ -27,8 +27,8 @@ from kcli_protocol.messages.fetch import PartitionData
 from kcli_server.broker.broker_topic_stats import BrokerTopicMetrics
 from kcli_server.broker.partitions.purgatory import FetchWaiter, OffsetWaiters
 from kcli_server.broker.staged_writes import StagedWrites
-from kcli_server.log.appendable_log import Appended, BatchPositions, CheckedBatch, StageBatches
-from kcli_server.log.batch_examination import ExaminedBatch
+from kcli_server.log.appendable_log import Appended
+from kcli_server.log.batch_examination import ExamineBatch, ExaminedBatch
 from kcli_server.log.partition_log import AppendOrigin, LogSlice, PartitionLog, StorageFailed
 from kcli_server.metadata.image import RECOVERING
 from kcli_server.metadata.image import Partition as Registration
@@ -96,7 +96,6 @@ class Partition:
         self._hw = min(max(log.hw if hw is None else hw, log.log_start_offset), log.leo)
         self._staged_bytes = 0
         self._uncommitted_bytes = 0
-        self._has_staged = False
         log.on_change = self.wake_idle
 
     def __str__(self) -> str:
@@ -240,74 +239,68 @@ class Partition:
     def stage(
         self,
         data: Buffer,
-        *,
         all_replicas: bool,
         origin: AppendOrigin,
+        timestamp_ms: int | None = None,
         zstd: bool = True,
         examined: ExaminedBatch | None = None,
-    ) -> Appended:
+        counts_rejection: bool = True,
+    ) -> Appended | ExamineBatch:
         """Check and accept a batch. It is in the log after the next `write`; until then its buffer must not change.
 
-        zstd      whether the client's version of Produce allows this compression
-        examined  the result of the examination that an earlier NeedsExamination asked for
-        raises    Rejected, also for an invalid batch and for NOT_ENOUGH_REPLICAS; NeedsExamination
+        timestamp_ms      the present time, if the caller has read it for many batches
+        zstd              whether the client's version of Produce allows this compression
+        examined          the result of the job that an earlier call has returned
+        counts_rejection  False if a rejected batch is staged once more, for its response
+        returns           a job instead, if a worker process must examine a client's batch first
+        raises            Rejected, also for an invalid batch and for NOT_ENOUGH_REPLICAS
         """
-        leader = self.require_leader()
-        timestamp_ms = self._clock.timestamp_ms()
+        leader = self.leader
+        if leader is None or self.log.failed:
+            leader = self.require_leader()
+        if timestamp_ms is None:
+            timestamp_ms = self._clock.timestamp_ms()
         try:
             if all_replicas and leader.below_min_isr:
                 raise Rejected(ErrorCode.NOT_ENOUGH_REPLICAS)
-            appended = self.log.stage(data, leader.epoch, timestamp_ms, origin=origin, zstd=zstd, examined=examined)
+            appended = self.log.stage(data, leader.epoch, timestamp_ms, origin, zstd, examined)
         except Rejected as e:
-            self.metrics.count_rejected(e.code)
+            if counts_rejection:
+                self.metrics.count_rejected(e.code)
             raise
-        self.metrics.produces += 1
-        if not appended.duplicate:
-            self._staged_bytes += len(data)
-        if not self._has_staged:
-            self._has_staged = True
-            self._host.staged_writes.touch(self)
+        if isinstance(appended, Appended):
+            self.metrics.produces += 1
+            if not appended.duplicate:
+                self._staged_bytes += len(data)
+            self._host.staged_writes.partitions[self] = None
         return appended
-
-    def stage_run(self, place: StageBatches, data: memoryview, run: BatchPositions, *, all_replicas: bool) -> list[int]:
-        """Stage many batches by `place`, see `PartitionLog.stage_batches`; return the base offsets of those staged."""
-        leader = self.leader
-        if leader is None or (all_replicas and leader.below_min_isr):
-            return []
-        active = self.log.segments.active  # a batch that needs a new segment is left to `stage`
-        size_before = active.size
-        base_offsets = self.log.stage_batches(place, data, run, leader.epoch, self._clock.timestamp_ms())
-        if base_offsets:
-            self._staged_bytes += active.size - size_before
-            self.metrics.produces += len(base_offsets)
-            if not self._has_staged:
-                self._has_staged = True
-                self._host.staged_writes.touch(self)
-        return base_offsets
 
     def write(self) -> None:
         """Write everything staged. After an error, `log.failed` is set."""
-        size, self._staged_bytes, self._has_staged = self._staged_bytes, 0, False
+        log, leader, size = self.log, self.leader, self._staged_bytes
+        self._staged_bytes = 0
         try:
-            self.log.write()
+            log.write()
         except StorageFailed as e:
             self._wake_all()
             self._host.log_failed(self, e)
             return
-        assert self.leader is not None, "the role changed between stage and write"
+        assert leader is not None, "the role changed between stage and write"
         self._uncommitted_bytes += size
         self.metrics.bytes_in += size
-        self.metrics.messages_in += self.log.leo - self.leader.leo
-        self.wake_idle()
-        self._apply_leader_effects(self.leader.appended(self.log.leo))
-        followers = self.polls and [poll for poll in self.polls if poll.follows]
-        if followers:  # after `appended`: they read at once
-            for poll in followers:
+        self.metrics.messages_in += log.leo - leader.leo
+        if leader.appended(log.leo):  # without followers in sync, the records are committed
+            self._set_high_watermark(leader.hw)
+        else:
+            self.wake_idle()
+        if self.polls:  # after `appended`: followers read at once
+            for poll in [poll for poll in self.polls if poll.follows]:
                 poll.data_added(size)
 
     def append(self, data: Buffer, *, all_replicas: bool, origin: AppendOrigin) -> Appended:
         """Stage and write at once, for coordinators. Raises Rejected, also if the write failed."""
         appended = self.stage(data, all_replicas=all_replicas, origin=origin)
+        assert isinstance(appended, Appended)
         self._host.staged_writes.flush()
         self.require_leader()
         return appended
@@ -315,21 +308,16 @@ class Partition:
     # replication as the leader
 
     def follower_fetched(
-        self, replica: NodeId, offset: int, log_start_offset: int = -1, broker_epoch: int = -1, *, eligible: bool = True
+        self, replica: NodeId, offset: int, log_start_offset: int = -1, broker_epoch: int = -1, eligible: bool = True
     ) -> None:
         """A follower holds every record in [log_start_offset, offset)."""
-        effects = self.require_leader().fetched(
-            replica,
-            offset,
-            self._clock.now_ms(),
-            log_start_offset=log_start_offset,
-            broker_epoch=broker_epoch,
-            eligible=eligible,
-        )
-        self._apply_leader_effects(effects)
-        if offset < self.leo:
+        leader = self.require_leader()
+        effects = leader.fetched(replica, offset, self._clock.now_ms(), log_start_offset, broker_epoch, eligible)
+        if effects:
+            self._apply_leader_effects(effects)
+        if offset < leader.leo:
             self._host.ticking[self] = None
-        if self.log_start_waiters:
+        if self.log_start_waiters.waiting:
             self.log_start_waiters.advance(self.low_watermark)
 
     def tick(self, now_ms: int) -> None:
@@ -366,21 +354,8 @@ class Partition:
 
         Raises Rejected: the records cannot be appended; StorageFailed.
         """
-        return (
-            None
-            if self.follower is None
-            else self._apply_follower_effects(self.follower, self.follower.answered(position, response))
-        )
-
-    def append_checked(
-        self, core: PartitionFollower, records: memoryview, batches: Sequence[CheckedBatch], hw: int
-    ) -> None:
-        """As `handle_fetch_response`, for batches that a fast path has checked. Raises StorageFailed."""
-        if batches:
-            self.log.append_checked(records, batches, self._clock.timestamp_ms())
-            self._uncommitted_bytes += len(records)
-            self.metrics.replicated_in += len(records)
-        self._apply_follower_effects(core, core.follow(hw, self.log.log_start_offset))
+        core = self.follower
+        return None if core is None else self._apply_follower_effects(core, core.answered(position, response))
 
     def handle_leader_range(
         self, position: Position, log_start_offset: int, end_offset: int
@@ -396,13 +371,14 @@ class Partition:
     ) -> Locate | BackOff | None:
         for effect in effects:
             match effect:
-                case partition_follower.Append(records):
+                case partition_follower.Append():  # without patterns for the fields, which are slow
+                    records = effect.records
                     self.log.append_as_follower(records, self._clock.timestamp_ms(), leader_epoch=core.epoch)
                     self._uncommitted_bytes += len(records)
                     self.metrics.replicated_in += len(records)
                     self._apply_follower_effects(core, core.appended())
-                case HwAdvanced(hw):
-                    self._set_high_watermark(hw)
+                case HwAdvanced():
+                    self._set_high_watermark(effect.hw)
                 case partition_follower.LogStartAdvanced(offset):
                     self.log.advance_log_start(offset)
                 case partition_follower.Truncate(offset):
@@ -422,7 +398,7 @@ class Partition:
         self.log.hw = hw
         if self.idle_readers:
             self.wake_idle()
-        if self.high_watermark_waiters:
+        if self.high_watermark_waiters.waiting:
             self.high_watermark_waiters.advance(hw)
         # A reader that waits for the end of a transaction may now read all of it.
         transaction_completed = self.log.producers.forget_completed(hw)

@@ -108,31 +108,31 @@ class OffsetWaiters:
 
     def __init__(self) -> None:
         # A heap: a repeated batch (KIP-98) waits for an offset below those that already wait.
-        self._waiting: list[tuple[int, int, Callable[[], None]]] = []
+        self.waiting: list[tuple[int, int, Callable[[], None]]] = []
         self._count = 0
 
     def __len__(self) -> int:
-        return len(self._waiting)
+        return len(self.waiting)
 
     def wait(self, offset: int, wake: Callable[[], None]) -> None:
         """Call `wake` once: when the high watermark reaches `offset`, or when this node cannot know that any more."""
         self._count += 1
-        heappush(self._waiting, (offset, self._count, wake))
+        heappush(self.waiting, (offset, self._count, wake))
 
     def forget(self, wake: Callable[[], None]) -> None:
         """Remove a callback whose request was answered when its time was over."""
-        self._waiting = [entry for entry in self._waiting if entry[2] != wake]
-        heapify(self._waiting)
+        self.waiting = [entry for entry in self.waiting if entry[2] != wake]
+        heapify(self.waiting)
 
     def advance(self, hw: int) -> None:
-        waiting = self._waiting
+        waiting = self.waiting
         while waiting and waiting[0][0] <= hw:
             heappop(waiting)[2]()
 
     def release_all(self) -> None:
-        if not self._waiting:
+        if not self.waiting:
             return
-        waiting, self._waiting = self._waiting, []
+        waiting, self.waiting = self.waiting, []
         for _, _, wake in sorted(waiting, key=lambda entry: entry[:2]):
             wake()
 

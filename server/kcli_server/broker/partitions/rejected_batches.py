@@ -42,9 +42,11 @@ class RejectedBatches:
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._lowest: dict[_ProducerPartition, tuple[int, int]] = {}  # (sequence, time of the first rejection)
+        self._last_noted_ms = 0
 
-    def __bool__(self) -> bool:
-        return bool(self._lowest)
+    def has_recent(self) -> bool:
+        """Whether `check` may reject anything. A batch that was sent again to another leader stays remembered."""
+        return bool(self._lowest) and self._clock.now_ms() - self._last_noted_ms < REMEMBERED_MS
 
     def note(self, topic: str | UUID, index: int, records: Buffer) -> None:
         """Remember a batch that its producer will send again. Transactions are verified by their coordinator."""
@@ -54,6 +56,7 @@ class RejectedBatches:
         if header.magic != MAGIC or header.producer_id < 0 or header.base_sequence < 0 or header.is_transactional:
             return
         key, now_ms = _ProducerPartition(topic, index, header.producer_id, header.producer_epoch), self._clock.now_ms()
+        self._last_noted_ms = now_ms
         remembered = self._lowest.get(key)
         if remembered is None or now_ms - remembered[1] >= REMEMBERED_MS:
             if remembered is None and len(self._lowest) >= MAX_REMEMBERED:

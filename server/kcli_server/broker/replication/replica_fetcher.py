@@ -297,22 +297,20 @@ class ReplicaFetcher:
             for row in topic.partitions:
                 key = topic.topic_id, row.partition_index
                 requested = self._session.requested(key)
-                if requested is not None and key in self.partitions:
-                    position = Position(
-                        requested.current_leader_epoch, requested.fetch_offset, requested.last_fetched_epoch
-                    )
-                    if self._handle_partition(key, position, row):
-                        out_of_range.append((key, position))
+                if requested is not None and self._handle_partition(key, requested, row):
+                    out_of_range.append((key, _position(requested)))
         if out_of_range:
             await self._find_leader_ranges(out_of_range)
 
     def _handle_partition(
-        self, key: TopicIdPartition, position: Position, row: PartitionData, *, synced: bool = False
+        self, key: TopicIdPartition, requested: FetchPartition, row: PartitionData, *, synced: bool = False
     ) -> bool:
         """Apply the answer for one partition; return whether its log ends outside of the leader's log."""
-        partition = self.partitions[key]
+        partition, position = self.partitions.get(key), _position(requested)
+        if partition is None:
+            return False
         if row.records and not synced and partition.log.roll_needs_sync(len(row.records)):
-            self._sync_first(key, partition, position, row)
+            self._sync_first(key, partition, requested, row)
             return False
         try:
             remaining_effect = partition.handle_fetch_response(position, row)
@@ -321,27 +319,38 @@ class ReplicaFetcher:
                 logger.warning("records of broker %d for %s cannot be appended: %s", self.leader, partition, e)
             self._back_off(key)
             return False
+        if remaining_effect is None:
+            self._fetch_next(key, partition, requested, row)
+            return False
         if isinstance(remaining_effect, Locate):
             logger.info("%s ends at %d, outside of the log of its leader %d", partition, position.offset, self.leader)
             self._pause(key)
             return True
-        if isinstance(remaining_effect, BackOff):
-            logger.debug("broker %d responded for %s with error %d", self.leader, partition, row.error_code)
-            self._back_off(key)
-            return False
-        self._failures.pop(key, None)
-        if key in self._throttled and row.records:
-            self._throttles.follower.record_bytes(len(row.records), self._clock.now_ms())
-        self._schedule(key, partition)
+        logger.debug("broker %d responded for %s with error %d", self.leader, partition, row.error_code)
+        self._back_off(key)
         return False
 
-    def _sync_first(self, key: TopicIdPartition, partition: Partition, position: Position, row: PartitionData) -> None:
+    def _fetch_next(
+        self, key: TopicIdPartition, partition: Partition, requested: FetchPartition, row: PartitionData
+    ) -> None:
+        """Continue after an answer that was applied."""
+        self._failures.pop(key, None)
+        if row.records:
+            if self._throttled and key in self._throttled:
+                self._throttles.follower.record_bytes(len(row.records), self._clock.now_ms())
+        elif _is_unchanged(partition, requested):
+            return  # only the high watermark has moved, and the session keeps the request
+        self._schedule(key, partition)
+
+    def _sync_first(
+        self, key: TopicIdPartition, partition: Partition, requested: FetchPartition, row: PartitionData
+    ) -> None:
         self._pause(key)
         row.records = bytes(row.records)  # type: ignore[arg-type]  # the receive buffer is reused
 
         def synced() -> None:
             if self.partitions.get(key) is partition and not self._closed:
-                self._handle_partition(key, position, row, synced=True)
+                self._handle_partition(key, requested, row, synced=True)
 
         partition.log.run_in_thread(partition.log.sync_before_roll(synced))
 
@@ -456,3 +465,19 @@ class ReplicaFetcher:
         timer = self._timers.pop(key, None)
         if timer is not None:
             timer.cancel()
+
+
+def _is_unchanged(partition: Partition, requested: FetchPartition) -> bool:
+    """Whether a replica would request the same again. One that is not in sync may have a new share of a throttle."""
+    log = partition.log
+    return (
+        partition.in_sync
+        and partition.leader_epoch == requested.current_leader_epoch
+        and log.leo == requested.fetch_offset
+        and log.log_start_offset == requested.log_start_offset
+        and not log.failed
+    )
+
+
+def _position(requested: FetchPartition) -> Position:
+    return Position(requested.current_leader_epoch, requested.fetch_offset, requested.last_fetched_epoch)

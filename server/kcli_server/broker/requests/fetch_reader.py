@@ -115,7 +115,7 @@ class FetchResult:
             )
         if follower is not None:
             replica, broker_epoch, eligible = follower
-            partition.follower_fetched(replica, offset, want.log_start_offset, broker_epoch, eligible=eligible)
+            partition.follower_fetched(replica, offset, want.log_start_offset, broker_epoch, eligible)
         row = _row_without_records(partition)
         if batches is not None:
             row.records = cast(Buffer, batches.data)  # encoders do not change records, also if they are still in a file

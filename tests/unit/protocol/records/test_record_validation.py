@@ -21,7 +21,7 @@ def errors(data: bytes, *, keyed: bool = False) -> list[int]:
     """Which records are refused."""
     head = batch.header(data)
     try:
-        check_records(data[HEADER_SIZE:], head, keyed=keyed)
+        check_records(data, head, keyed=keyed)
     except RecordsRejected as e:
         return [index for index, _ in e.record_errors]
     return []

@@ -25,13 +25,13 @@ CLIENT = "a-follower"
 class Following:
     """A follower that has one record, and has requested the next one in its fetch session."""
 
-    def __init__(self) -> None:
+    def __init__(self, first_epoch: int = 4) -> None:
         self.world = World()
         self.partition = self.world.become(registered(leader=2, isr=(1, 2), replicas=(1, 2), epoch=4))
-        self.partition.log.append_as_follower(self.batch(0))
+        self.partition.log.append_as_follower(self.batch(0, first_epoch))
         self.session, self.answers, self.broker_epoch = FetchSessionHandler(), 0, 7
         self.joining: set[TopicIdPartition] = set()
-        self.want = FetchPartition(0, 4, 1, 4, 0, 1 << 20)
+        self.want = FetchPartition(0, 4, 1, first_epoch, 0, 1 << 20)
         self.session.request()
         self.session.on_response(FetchResponse(session_id=SESSION))
         self.session.add_partition(ID, self.want)
@@ -96,10 +96,7 @@ def damaged(f: Following) -> bytes:
 
 LEFT: dict[str, Callable[[Following], tuple[bytes, int, int]]] = {
     "nothing new": lambda f: (b"", 0, 0),
-    "a gap": lambda f: (bytes(f.batch(2)), 0, 0),
-    "another epoch": lambda f: (bytes(f.batch(1, epoch=5)), 0, 0),
     "a damaged batch": lambda f: (damaged(f), 0, 0),
-    "a torn one": lambda f: (bytes(f.batch(1)[:-1]), 0, 0),
     "a log that begins later": lambda f: (bytes(f.batch(1)), 1, 1),
 }
 
@@ -109,6 +106,24 @@ async def test_all_else_is_left_as_it_is(what: str) -> None:
     f = Following()
     assert f.hears(*LEFT[what](f)) is None
     assert f.state == (1, 0, 1, 0)
+
+
+@pytest.mark.parametrize(
+    ("records", "next_offset"),
+    [(lambda f: f.batch(2), 3), (lambda f: f.batch(1, epoch=5), 1), (lambda f: f.batch(1)[:-1], 1)],
+    ids=["a gap", "an epoch after the leader's", "an incomplete batch"],
+)
+async def test_unusual_batches_are_treated_as_in_the_normal_way(records, next_offset) -> None:
+    f = Following()
+    assert f.hears(bytes(records(f)), hw=0) == (50, 2, next_offset)
+    assert f.partition.leo == next_offset
+
+
+async def test_after_a_batch_of_a_new_epoch_the_fetcher_makes_the_next_request() -> None:
+    """It names the epoch of the last batch."""
+    f = Following(first_epoch=3)
+    assert f.hears(bytes(f.batch(1)), hw=0) is None
+    assert f.state == (2, 0, 1, 0)
 
 
 def elected(f: Following) -> None:

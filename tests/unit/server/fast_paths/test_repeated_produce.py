@@ -1,4 +1,4 @@
-"""Produce requests that repeat earlier ones, or have several partitions, compared with the normal path."""
+"""Produce requests that repeat earlier ones, compared with the normal path."""
 
 import asyncio
 from struct import pack
@@ -12,11 +12,13 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.frames import RequestHeader
 from kcli_protocol.ids import NodeId
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
-from kcli_protocol.records.batch import ZSTD
 from kcli_server.fast_paths.repeated_produce import RepeatedProduce
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.net.service import AfterWrite, Answer, Bytes, RepeatingService, Service
 from tests.support.data_plane import DataPlane, topic_id
+from tests.support.logs import content
+from tests.support.produced_batches import CONFIGS, Producers, log_state
+from tests.support.thorough import seeds
 from tests.unit.server.handlers.worlds import memory, plane
 
 ALL = -1
@@ -97,26 +99,22 @@ async def test_what_came_together_is_answered_as_if_it_had_come_one_by_one(acks:
     assert send(p, service, sent[0]) + send(p, service, *sent[1:]) == expected
 
 
-@pytest.mark.parametrize("version", [6, 7, 13])
-@pytest.mark.parametrize("acks", [1, ALL])
-async def test_a_request_for_several_partitions_has_the_same_result(version: int, acks: int) -> None:
-    """The partitions get: the next batch, one with zstd, a corrupt one, a repeated one, a gap; the last is unknown."""
-    fast, oracle = plane(a=5), plane(a=5, properties=WITHOUT_FAST_PATH)
-
-    def batch(sequence: int, codec: int = 0) -> bytes:
-        return bytes(fast.batch(b"x", codec=codec, producer_id=7, producer_epoch=0, base_sequence=sequence))
-
-    for number in range(3):
-        corrupt = batch(number)[:-1] + b"?" if number == 1 else batch(number)
-        batches = [batch(number), batch(number, ZSTD), corrupt, batch(0), batch(2 * number), batch(number)]
-        responses = [send(p, p.connect(), produce_to_all(batches, version, acks, number)) for p in (fast, oracle)]
-        assert responses[0] == responses[1]
-    logs = [
-        [bytes(p.partition("a", index).read(0, 1 << 20, 3, minimum_one=True).data) for index in range(5)]
-        for p in (fast, oracle)
-    ]
-    assert logs[0] == logs[1]
-    assert [fast.partition("a", index).leo for index in range(5)] == [3, 3 if version > 6 else 0, 1, 1, 1]
+@pytest.mark.parametrize("configs", CONFIGS)
+@pytest.mark.parametrize("seed", seeds(2, thorough=24))
+async def test_valid_and_invalid_batches_lead_to_the_same_responses_log_and_metrics(configs: str, seed: int) -> None:
+    fast, oracle = plane(), plane(properties=WITHOUT_FAST_PATH)
+    for p in (fast, oracle):
+        p.create("a", **CONFIGS[configs])
+    services = {p: p.connect() for p in (fast, oracle)}
+    producers = Producers(seed, fast.clock.timestamp_ms())
+    for number in range(25):
+        requests = [produce(producers.next(), correlation_id=number) for _ in range(3)]
+        results = []
+        for p, service in services.items():
+            responses, partition = send(p, service, *requests), p.partition("a")
+            counts = partition.metrics.produces, partition.metrics.failed_produces, partition.metrics.bytes_in
+            results.append((responses, log_state(partition.log), content(partition.log), counts))
+        assert results[0] == results[1]
 
 
 async def test_of_what_waits_together_what_is_replicated_in_time_is_acknowledged() -> None:

@@ -21,7 +21,7 @@ from kcli_protocol.records import batch
 from kcli_protocol.records.batch import LZ4, ZSTD, Record
 from kcli_protocol.records.build import build
 from kcli_protocol.records.record_validation import MAX_ERRORS
-from kcli_server.handlers.produce import RECORDS_PER_TURN
+from kcli_server.broker.partitions.delayed_produce import RECORDS_PER_TURN
 from kcli_server.log.batch_validator import MAX_RECODED_BYTES, MAX_RECORDS
 from kcli_server.metadata import metadata_records as r
 from kcli_server.net.service import AfterWrite, Disconnect

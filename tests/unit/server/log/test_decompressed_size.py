@@ -5,8 +5,6 @@ import pytest
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import GZIP, NONE, Record
-from kcli_server.fast_paths.produce_batches import place
-from kcli_server.log.batch_examination import NeedsExamination
 from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS
 from kcli_server.log.partition_log import PartitionLog
 from tests.support.logs import NOW, new_disk, open_log
@@ -35,15 +33,12 @@ def test_the_limit_applies_to_each_record_and_not_to_the_batch() -> None:
     )
 
 
-@pytest.mark.parametrize(("codec", "base_offsets"), [(GZIP, []), (NONE, [1])])
-def test_the_fast_path_takes_only_uncompressed_batches_which_have_no_limit(codec: int, base_offsets: list[int]) -> None:
-    data = batch_of(2 * LIMIT, codec=codec)
-    assert limited_log().stage_batches(place, memoryview(data), [(0, 0, len(data))], 0, NOW) == base_offsets
+def test_uncompressed_batches_have_no_limit() -> None:
+    assert limited_log().stage(batch_of(2 * LIMIT, codec=NONE), 0, NOW).base_offset == 1
 
 
 @pytest.mark.parametrize("value_sizes", [(MAX_BYTES + 1,), (*[1] * MAX_RECORDS, LIMIT)], ids=["large", "many"])
 def test_a_worker_process_checks_what_takes_long(value_sizes: tuple[int, ...]) -> None:
-    with pytest.raises(NeedsExamination) as needed:
-        limited_log().stage(batch_of(*value_sizes), 0, NOW)
+    examination = limited_log().stage(batch_of(*value_sizes), 0, NOW)
     with pytest.raises(Rejected, match="exceeds the configured maximum record size of 1000"):
-        list(needed.value.examination.steps(new_disk()))
+        list(examination.steps(new_disk()))

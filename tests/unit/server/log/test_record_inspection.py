@@ -1,12 +1,10 @@
-"""Every produced record is checked: at any throughput, in batches of any size, and on the fast path."""
+"""Every produced record is checked: at any throughput, and in batches of any size."""
 
 import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import GZIP, LZ4, NONE, SNAPPY, ZSTD, Record
-from kcli_server.fast_paths.produce_batches import place
-from kcli_server.log.batch_examination import NeedsExamination
 from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS
 from tests.support.damage import damaged
 from tests.support.logs import NOW, new_disk, open_log
@@ -27,7 +25,6 @@ def test_a_malformed_last_record_is_rejected_after_many_valid_ones(codec):
     for _ in range(5):
         log.append(bytearray(load), 0, NOW)
     malformed = without_last_byte(valid_batch(3), codec)
-    assert log.stage_batches(place, memoryview(malformed), [(0, 0, len(malformed))], 0, NOW) == []
     with pytest.raises(Rejected) as rejection:
         log.stage(malformed, 0, NOW)
     assert rejection.value.code is ErrorCode.INVALID_RECORD
@@ -39,8 +36,6 @@ def test_a_malformed_last_record_is_rejected_after_many_valid_ones(codec):
 def test_a_worker_process_finds_the_malformed_record_of_a_large_batch(count, value_size, codec):
     log = open_log(new_disk())
     malformed = without_last_byte(valid_batch(count, bytes(value_size)), codec)
-    assert log.stage_batches(place, memoryview(malformed), [(0, 0, len(malformed))], 0, NOW) == []
-    with pytest.raises(NeedsExamination) as needed:
-        log.stage(malformed, 0, NOW)
+    examination = log.stage(malformed, 0, NOW)
     with pytest.raises(Rejected, match=f"batchIndex={count - 1}"):
-        list(needed.value.examination.steps(new_disk()))
+        list(examination.steps(new_disk()))

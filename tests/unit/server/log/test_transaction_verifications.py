@@ -80,7 +80,7 @@ def test_the_number_of_verifications_is_limited() -> None:
     verifications = TransactionVerifications()
     for producer_id in range(MAX_PENDING + 1):
         verifications.add(producer_id, 0, 0)
-    assert len(verifications) == MAX_PENDING
+    assert len(verifications.by_producer) == MAX_PENDING
     assert verifications.pending(0) is None
 
 

@@ -7,7 +7,7 @@ from kcli_protocol.messages.fetch import EpochEndOffset, PartitionData
 from kcli_protocol.messages.produce import PartitionProduceResponse, ProduceResponse, TopicProduceResponse
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
-from kcli_server.broker.partitions.delayed_produce import ALL, DelayedProduce, StagedBatch
+from kcli_server.broker.partitions.delayed_produce import ALL, DelayedProduce
 from tests.support.broker_partition import TWO, World, registered
 
 MINE, THEIRS = registered(replicas=(1, 2), isr=(1, 2)), registered(2, 1, (1, 2), (1, 2), partition_epoch=1)
@@ -21,7 +21,7 @@ async def test_a_deposed_leader_does_not_acknowledge_what_its_successor_has_repl
     for world in worlds:
         world.become(MINE)
         world.append()
-    staged = [StagedBatch(row, world.partition, MINE.leader_epoch, 1) for row, world in zip(rows, worlds, strict=True)]
+    staged = [(row, world.partition, MINE.leader_epoch, 1) for row, world in zip(rows, worlds, strict=True)]
     response = DelayedProduce(ProduceResponse([TopicProduceResponse("a", partition_responses=rows)]), staged, ALL, 5000)
     answer = response.settle()
     assert not isinstance(answer, ProduceResponse)

@@ -1,5 +1,4 @@
-"""Each rule for produced batches has an example that violates only this rule; the normal path and the fast path apply
-all of them."""
+"""Each rule for produced batches has an example that violates only this rule."""
 
 import struct
 from collections.abc import Callable
@@ -11,9 +10,6 @@ from kcli_protocol.errors import Rejected
 from kcli_protocol.records import batch, build
 from kcli_protocol.records.batch import CONTROL, ZSTD, Record
 from kcli_protocol.records.batch_validation import Rule
-from kcli_server.fast_paths import repeated_produce as produce_again
-from kcli_server.fast_paths.fetched_batches import checked
-from kcli_server.fast_paths.produce_batches import place
 from kcli_server.log.partition_log import PartitionLog
 from tests.support.logs import NOW, new_disk, open_log
 
@@ -72,16 +68,12 @@ def leader() -> PartitionLog:
     return log
 
 
-def by_fast_path(data: bytes | bytearray) -> list[int]:
-    return leader().stage_batches(place, memoryview(bytearray(data)), [(0, 0, len(data))], 0, NOW)
-
-
 def test_every_rule_has_an_example() -> None:
     assert set(EXAMPLES) == set(Rule)
 
 
 @pytest.mark.parametrize("rule", Rule)
-def test_the_normal_way_refuses_what_breaks_a_rule_and_says_so(rule: Rule) -> None:
+def test_a_batch_that_breaks_a_rule_is_rejected_with_its_message(rule: Rule) -> None:
     with pytest.raises(Rejected) as refused:
         leader().stage(bytearray(EXAMPLES[rule]()), 0, NOW, zstd=rule is not Rule.ZSTD_SINCE_VERSION_7)
     code, text = rule.value
@@ -90,26 +82,7 @@ def test_the_normal_way_refuses_what_breaks_a_rule_and_says_so(rule: Rule) -> No
     assert errors.startswith(text.partition("{")[0])
 
 
-@pytest.mark.parametrize("rule", Rule)
-def test_the_fast_path_leaves_what_breaks_a_rule_to_the_normal_way(rule: Rule) -> None:
-    if rule is Rule.ZSTD_SINCE_VERSION_7:
-        assert produce_again.FIRST_VERSION == 7, "older requests go the normal way"
-    else:
-        assert by_fast_path(EXAMPLES[rule]()) == []
-
-
 @pytest.mark.parametrize("data", [good(), good(time=NOW - BOUND_MS), good(codec=ZSTD)])
-def test_what_breaks_none_goes_both_ways(data: bytearray) -> None:
+def test_a_batch_that_breaks_no_rule_is_accepted(data: bytearray) -> None:
     """Makes sure that an example violates only its own rule, not for example the producer's sequence."""
-    assert by_fast_path(data) == [leader().stage(data, 0, NOW).base_offset] == [1]
-
-
-@pytest.mark.parametrize("rule", Rule)
-def test_a_followers_fast_path_leaves_what_its_normal_way_refuses(rule: Rule) -> None:
-    data = bytearray(EXAMPLES[rule]())
-    if len(data) >= batch.HEADER_SIZE:
-        batch.stamp(data, 0, 1, 0)
-    try:
-        batch.verify(data)
-    except Rejected:
-        assert not checked(memoryview(data), 1, 0)
+    assert leader().stage(data, 0, NOW).base_offset == 1
