@@ -15,6 +15,7 @@ from kcli import guard
 from kcli.cli import ALIASES, run
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection, contexts, target
+from kcli.client.model import TopicPartition
 from kcli.command_line.help_page import help_page
 from kcli.command_line.protection import APPROVED, guarding, use_connection
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -76,7 +77,9 @@ def kcli(node, tmp_path, monkeypatch, capfd):
 def contents(node):
     """The end of the metadata log, and the offsets of all partitions: commits and schemas are records, too."""
     with admin_client.connect(Connection(((HOST, node.port),), {})) as admin:
-        partitions = [(topic.name, row.id) for topic in admin.describe_topics() for row in topic.partitions]
+        partitions = [
+            TopicPartition(topic.name, row.id) for topic in admin.describe_topics() for row in topic.partitions
+        ]
         offsets = [admin.list_offsets(dict.fromkeys(partitions, place)) for place in (EARLIEST, LATEST)]
         return admin.describe_quorum().high_watermark, offsets
 
