@@ -10,8 +10,8 @@ FROM python:3.12-slim
 RUN apt-get update && apt-get install --yes --no-install-recommends netcat-openbsd && rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/kcli /opt/kcli
 COPY docker/ /
-# The user's number and the folders are those of apache/kafka, so that a volume of its goes on here. Debian's own sh takes
-# away variables with a hyphen in their name, as KAFKA_LISTENER_NAME_X_SCRAM-SHA-512_SASL_JAAS_CONFIG has some.
+# The user id and the directories are those of apache/kafka, so that its volumes work here. Debian's sh drops variables
+# with a hyphen in their name, such as KAFKA_LISTENER_NAME_X_SCRAM-SHA-512_SASL_JAAS_CONFIG, so bash replaces it.
 # `kcli cluster` controls the node through files in /opt/kcli/control.
 RUN ln -sf bash /bin/sh && ln -s /opt/kcli/bin/kcli /usr/local/bin/kcli \
  && kcli tools install /opt/kafka/bin && kcli tools install /usr/local/bin --no-suffix \

@@ -254,7 +254,7 @@ def test_a_link_with_the_name_of_a_script_runs_that_tool(tmp_path: Path) -> None
     script.write_text(f"#!/usr/bin/env {Path(sys.executable).name}\nfrom kcli.__main__ import main\nmain()\n")
     script.chmod(0o755)
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    assert shell("./kafka-topics.sh --version", tmp_path, PATH=path).stdout == f"{cli.KAFKA_VERSION}\n"
+    assert shell("./kafka-topics.sh --version", tmp_path, PATH=path).stdout == f"{KAFKA_VERSION}\n"
 
 
 def test_characters_that_the_terminal_lacks_are_escaped(tmp_path: Path) -> None:

@@ -60,15 +60,13 @@ def group_notes(
             before.append(f"{place} (the first is {logs[key].start})")
         elif committed.offset > logs[key].end:
             beyond.append(f"{place} (the end is {logs[key].end})")
-    reset = "Its consumers will follow auto.offset.reset."
-    notes = (
-        [f"The offsets of group {group} are before the first copied record: {few_of(before)}. {reset}"]
-        if before
-        else []
-    )
-    return notes + (
-        [f"The offsets of group {group} are after the last copied record: {few_of(beyond)}. {reset}"] if beyond else []
-    )
+    advice = "Its consumers will follow auto.offset.reset."
+    positions = {"before the first": before, "after the last": beyond}
+    return [
+        f"The offsets of group {group} are {position} copied record: {few_of(places)}. {advice}"
+        for position, places in positions.items()
+        if places
+    ]
 
 
 def amount(records: int, size: int) -> str:
