@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
 
+from kcli.client import model
 from kcli.client.model import ConfigResource, NewTopic
 from kcli.client.model.groups import CommittedOffset
 from kcli.cluster.local_cluster import LocalCluster
@@ -108,7 +109,7 @@ def read(cluster, topic):
 
 
 def commit(admin, topic, offset, partition=0):
-    admin.alter_group_offsets("billing", {(topic, partition): CommittedOffset(offset)})
+    admin.alter_group_offsets("billing", {model.TopicPartition(topic, partition): CommittedOffset(offset)})
 
 
 def transactional_producer(cluster):
@@ -163,7 +164,8 @@ def test_compaction_covers_the_latest_records_and_later_removes_tombstones(clust
 def test_retention_deletes_the_records_that_are_too_old_or_too_many(cluster, admin):
     def start_offset():
         cluster.apply_retention("events")
-        return admin.list_offsets({("events", 0): EARLIEST})["events", 0].offset
+        partition = model.TopicPartition("events", 0)
+        return admin.list_offsets({partition: EARLIEST})[partition].offset
 
     assert start_offset() == 0
     write(cluster, "events", (None, b"old"), (None, b"old"), timestamp=1)
