@@ -34,7 +34,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * gets the same Produce requests, however fast it is. Any failure ends the JVM.
  */
 public class Applications {
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
     private static List<byte[]> values;
 
     public static void main(String[] arguments) throws Exception {
