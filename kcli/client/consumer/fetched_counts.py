@@ -106,8 +106,8 @@ def _count_batch(batch: FetchedBatch, receive: Receive | None) -> FetchedCount:
         if only_counts and (known := known_data_size(records_data, head.count, 0, len(records_data))) is not None:
             return FetchedCount(head.count, known, 1, len(records_data))
         size = count = 0
-        for records_part in fast_reader.record_lists(bytes(records_data), head):
-            records = [record for record in records_part if record.offset >= batch.start]
+        for part in fast_reader.record_lists(bytes(records_data), head):
+            records = part if batch.is_whole else [record for record in part if record.offset >= batch.start]
             size += (receive or record_bytes)(records)
             count += len(records)
         if only_counts:

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Callable, Collection, Mapping, Sequence
+from itertools import chain
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -117,10 +118,10 @@ class DecodingFormatter(Formatter):
 
 def _any_names_schema(records: Sequence[Record], contents: Mapping[str, Sequence[bytes | None]]) -> bool:
     """`contents` has the keys of the records, their values, or both."""
-    has_headers = any(map(attrgetter("headers"), records))
+    header_names = {name for name, _ in chain.from_iterable(map(attrgetter("headers"), records))}
     return any(
         framing.schema_id_of(data, record.headers, part)
         for part, part_contents in contents.items()
-        if has_headers or framing.may_have_prefix(part_contents)
+        if framing.HEADERS[part] in header_names or framing.may_have_prefix(part_contents)
         for record, data in zip(records, part_contents, strict=True)
     )
