@@ -15,7 +15,7 @@ export const STATES = {
   asking: ["warning", "Awaiting confirmation"],
   done: ["good", "Done"],
   failed: ["critical", "Failed"],
-  declined: ["neutral", "Canceled"],
+  declined: ["neutral", "Cancelled"],
   stopped: ["warning", "Stopped"],
   started: ["warning", "Result unknown"],
 };
