@@ -113,30 +113,25 @@ def check_batch(data: Buffer, largest: int, zstd: bool = True, times: tuple[int,
         raise Rule.RIGHT_CRC.violation()
     if not 0 < count == delta + 1:
         raise Rule.AN_OFFSET_FOR_EACH_RECORD.violation(head=head)
-    if attributes & (CODEC_MASK | CONTROL):
+    if attributes:
         _check_attributes(head, zstd)
-    if attributes & TRANSACTIONAL if producer_id < 0 else epoch < 0 or sequence < 0:
-        raise _invalid_producer(head)
+    if producer_id >= 0 and (epoch < 0 or sequence < 0):
+        raise (Rule.PRODUCERS_HAVE_AN_EPOCH if epoch < 0 else Rule.PRODUCERS_COUNT).violation(head=head)
     if times is not None and (first_time < times[0] or max_time > times[1]):
         _check_times(head, *times)
     return head
 
 
 def _check_attributes(head: Header, zstd: bool) -> None:
-    if head.codec > ZSTD:
+    attributes = head.attributes
+    if attributes & CODEC_MASK > ZSTD:
         raise Rule.KNOWN_COMPRESSION.violation(head=head)
-    if head.codec == ZSTD and not zstd:
+    if attributes & CODEC_MASK == ZSTD and not zstd:
         raise Rule.ZSTD_SINCE_VERSION_7.violation()
-    if head.is_control:
+    if attributes & CONTROL:
         raise Rule.NO_CONTROL_RECORDS.violation()
-
-
-def _invalid_producer(head: Header) -> Rejected:
-    if head.producer_id < 0:
-        return Rule.TRANSACTIONS_HAVE_A_PRODUCER.violation()
-    if head.producer_epoch < 0:
-        return Rule.PRODUCERS_HAVE_AN_EPOCH.violation(head=head)
-    return Rule.PRODUCERS_COUNT.violation(head=head)
+    if attributes & TRANSACTIONAL and head.producer_id < 0:
+        raise Rule.TRANSACTIONS_HAVE_A_PRODUCER.violation()
 
 
 def _check_times(head: Header, oldest: int, newest: int) -> None:

@@ -201,7 +201,8 @@ class Staging:
         if self.checked_records >= RECORDS_PER_TURN and examined is None:
             return self._delay(row, topic, records, None)
         try:
-            partition = partition or self.broker.partition(topic, row.index)
+            if partition is None:
+                partition = self.broker.partition(topic, row.index)
             if partition.topic in INTERNAL_TOPICS:
                 raise Rejected(ErrorCode.INVALID_TOPIC_EXCEPTION)
             size = len(records)
@@ -219,9 +220,13 @@ class Staging:
             return self._reject(row, topic, records, e)
         if type(staged) is ExamineBatch:
             return self._delay(row, topic, records, staged)
-        row.base_offset, last_offset, row.log_append_time_ms, row.log_start_offset, _ = staged
-        self.checked_records += last_offset + 1 - row.base_offset
-        return self.staged.append((row, partition, partition.leader_epoch, last_offset + 1))
+        row.base_offset = staged.base_offset
+        row.log_append_time_ms = staged.append_time_ms
+        row.log_start_offset = staged.log_start_offset
+        next_offset = staged.last_offset + 1
+        self.checked_records += next_offset - row.base_offset
+        self.staged.append((row, partition, partition.leader_epoch, next_offset))
+        return None
 
     def _check_producer(self, topic: str | UUID, partition: Partition, records: Buffer) -> None:
         """Check a batch's transaction, and that it does not overtake a rejected batch. Raises Rejected."""

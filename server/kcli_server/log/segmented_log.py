@@ -34,6 +34,38 @@ log = logging.getLogger(f"{__package__}.partition_log")  # one logger for all la
 
 
 class SegmentedLog:
+    __slots__ = (
+        "_active",
+        "_changed",
+        "_disk",
+        "_flushed_ms",
+        "_jitter",
+        "_pending",
+        "_reader",
+        "_room",
+        "_settings",
+        "_written",
+        "deletions",
+        "epochs",
+        "epochs_file",
+        "failed",
+        "files",
+        "has_folder",
+        "hw",
+        "leo",
+        "log_start_offset",
+        "on_change",
+        "owner",
+        "partition",
+        "path",
+        "producers",
+        "recovery_point",
+        "segments",
+        "topic",
+        "topic_id",
+        "unsynced",
+    )
+
     def __init__(
         self,
         context: "LogContext[SegmentedLog]",
@@ -148,12 +180,11 @@ class SegmentedLog:
 
     def write(self) -> None:
         """Write everything staged. Raises StorageFailed; the log is fenced then."""
-        pending = self._pending
-        if not pending:
+        if not self._pending:
             return
         active = self._active
         try:
-            self.files.file(active).pwritev(pending, active.written)
+            self.files.file(active).pwritev(self._pending, active.written)
         except OSError as error:
             self._fail(error)
         active.written = active.size

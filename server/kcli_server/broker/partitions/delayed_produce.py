@@ -7,7 +7,7 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import LeaderEpoch
 from kcli_protocol.messages.produce import PartitionProduceResponse, ProduceResponse
 from kcli_server.broker.partitions.partition import Partition
-from kcli_server.broker.partitions.purgatory import ReplicationWait
+from kcli_server.broker.partitions.purgatory import OffsetWaiters, ReplicationWait
 from kcli_server.net.service import AfterWrite
 
 ALL: Final = -1
@@ -29,14 +29,17 @@ class DelayedProduce(AfterWrite[ProduceResponse | Awaitable[ProduceResponse]]):
         self.timeout_ms = timeout_ms
 
     def settle(self) -> ProduceResponse | Awaitable[ProduceResponse]:
-        waits = []
+        waits: list[tuple[OffsetWaiters, int]] = []
         for row, partition, leader_epoch, next_offset in self.staged:
+            leader = partition.leader
             if partition.log.failed:
                 _fail(row, ErrorCode.KAFKA_STORAGE_ERROR)
-            elif self.acks == ALL and partition.leader_epoch != leader_epoch:
+            elif self.acks != ALL:
+                continue
+            elif leader is None or leader.epoch != leader_epoch:
                 # Another leader may have overwritten the records.
                 _fail(row, ErrorCode.NOT_LEADER_OR_FOLLOWER)
-            elif self.acks == ALL and partition.hw < next_offset:
+            elif leader.hw < next_offset:
                 waits.append((partition.high_watermark_waiters, next_offset))
         if not waits:
             return self.response
