@@ -20,7 +20,7 @@ HEADER_SIZE = 61
 MAGIC = 2
 LENGTH_END = 12  # batch_length is the number of bytes after itself
 CRC_FROM = 21  # the CRC covers everything from `attributes` on
-ATTRIBUTES_AT = 22  # their low byte, which has all flags
+ATTRIBUTES_AT = 22  # the low byte of the attributes, which has all flags
 MIN_BATCH_LENGTH = HEADER_SIZE - LENGTH_END
 
 CODEC_MASK, APPEND_TIME, TRANSACTIONAL, CONTROL, DELETE_HORIZON = 0x07, 0x08, 0x10, 0x20, 0x40

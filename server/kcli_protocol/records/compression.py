@@ -2,7 +2,7 @@
 
 The formats are those that Java's clients can read. Snappy: blocks in xerial's frame (librdkafka writes a single block,
 which can be read as well). LZ4: frames of independent 64 KB blocks, as Java refuses linked blocks.
-Gzip and zstd: plain streams. The libraries are imported at first use, as brokers do not decompress most batches.
+Gzip and zstd: plain streams. The libraries are imported at first use, as most commands do not need them.
 Source: KIP-110 (zstd), KIP-390 (levels), the LZ4 frame format 1.6, snappy-java's SnappyOutputStream.
 """
 

@@ -10,7 +10,7 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.config import NodeConfig
 from kcli_server.metadata.image import Image
 from kcli_server.ports import Clock
-from kcli_server.replication.replica_selector import SELECTORS
+from kcli_server.replication.replica_selector import SELECTORS, leader_only
 
 
 class ReadReplicaSelector:
@@ -23,7 +23,7 @@ class ReadReplicaSelector:
 
     def may_select(self, rack: str) -> bool:
         """Whether `select` may ever name another replica for a consumer in this rack."""
-        return self._select is not None and bool(rack) and rack != self._rack_of(self._node_id)
+        return self._select not in (None, leader_only) and bool(rack) and rack != self._rack_of(self._node_id)
 
     def select(self, partition: Partition, rack: str, offset: int) -> NodeId | None:
         """The replica from which a consumer in this rack should read `offset`, or None for this one."""

@@ -110,9 +110,8 @@ class FetchResult:
                 return row
         batches = None
         if offset != log.leo:
-            batches = self._find_batches(
-                partition, leader, offset, min(max_bytes, want.partition_max_bytes), minimum_one
-            )
+            max_bytes = max(min(max_bytes, want.partition_max_bytes), 0)
+            batches = self._find_batches(partition, leader, offset, max_bytes, minimum_one)
         if follower is not None:
             replica, broker_epoch, eligible = follower
             partition.follower_fetched(replica, offset, want.log_start_offset, broker_epoch, eligible)
@@ -139,7 +138,7 @@ class FetchResult:
         self, partition: Partition, leader: PartitionLeader | None, offset: int, max_bytes: int, minimum_one: bool
     ) -> LogSlice[Piece]:
         """The batches that the client may read; none if they are not in the page cache. Raises Rejected."""
-        log, max_bytes = partition.log, max(max_bytes, 0)
+        log = partition.log
         end_offset = partition.leo if self.follows else partition.lso if self.committed else partition.hw
         # Records that are not synced yet are in the page cache, if a follower in sync asks for them.
         is_recent = leader is not None and self.replica_id in leader.isr and offset >= log.recovery_point

@@ -14,6 +14,7 @@ from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.handlers.fetch import PARTITIONS_A_TURN, handle
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.metadata.metadata_records import RemoveAccessControlEntryRecord, RemoveTopicRecord
+from kcli_server.model.settings.broker_replication import LEADER_SELECTOR
 from tests.support.data_plane import topic_id
 from tests.support.fetch_requests import append, bases, fetch, request, row, rows, want
 from tests.support.thorough import seeds
@@ -225,6 +226,12 @@ async def test_a_consumer_is_referred_to_a_nearer_replica_as_soon_as_that_has_it
     assert rows(await consumer.fetch()) == []
     p.partition("a").follower_fetched(TWO, 3, 0)
     assert row(await consumer.fetch()).preferred_read_replica == 2
+
+
+@pytest.mark.parametrize("selector", [None, LEADER_SELECTOR])
+async def test_a_rack_does_not_keep_partitions_awake_if_consumers_are_never_referred(selector):
+    consumer = await Consumer(leads(rack_aware(selector)), rack_id="west").rest(want(offset=2))
+    assert consumer.awake == 0
 
 
 async def test_another_rack_wakes():
