@@ -91,7 +91,7 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
             if not queries.is_transient(failure):
                 continue
         else:
-            print_message(f"Cordoned {change.name}; a rollback lifts the cordon.")
+            print_message(f"Cordoned {change.name}; a rollback removes the cordon.")
         former[change.broker] = change.before
     return former
 
@@ -105,7 +105,7 @@ def restore_cordons(admin: Admin, changes: Iterable[CordonChange]) -> list[str]:
         except (Refused, Unreachable) as failure:
             failures.append(f"The cordon of {change.name} may still be set: {failure.message}")
         else:
-            print_message(f"Lifted the cordon of {change.name}.")
+            print_message(f"Removed the cordon of {change.name}.")
     return failures
 
 

@@ -55,7 +55,7 @@ PACE_OPTIONS = (
         type=click.IntRange(1),
         default=MOVES_PER_BROKER,
         metavar="N",
-        help=f"Maximum concurrent reassignments per broker, of partitions from 1 MB. Default: {MOVES_PER_BROKER}.",
+        help=f"Maximum concurrent reassignments (1 MB or larger) per broker. Default: {MOVES_PER_BROKER}.",
     ),
     click.option(
         "--batch-size",

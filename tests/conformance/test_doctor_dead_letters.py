@@ -23,15 +23,15 @@ TOPICS = {
     "f": "dlq.right",
 }
 FINDINGS = [
-    "Dead-letter records of groups 'a', 'b', 'c', 'd', 'e' and 1 more are being lost: they need share.version 2, and "
-    "the cluster has 1.",
+    "Dead-letter records of groups 'a', 'b', 'c', 'd', 'e' and 1 more are being lost: they require share.version 2, "
+    "but the cluster has 1.",
     "Dead-letter records of group 'e' are being lost: the name 'dead' does not begin with 'dlq.'.",
     "Dead-letter records of group 'a' are being lost: topic 'dlq.absent' does not exist, and brokers are not allowed "
     "to create it.",
     "Dead-letter records of group 'b' are being lost: topic 'dlq.closed' is not enabled as a DLQ.",
     "Dead-letter records of group 'c' are being lost: topic 'dlq.compacted' is compacted and rejects them because "
     "they have no keys.",
-    "Dead-letter records of group 'd' are being lost: 'dlq is not a valid topic name.not legal'.",
+    "Dead-letter records of group 'd' are being lost: 'dlq.not legal' is not a valid topic name.",
 ]
 
 

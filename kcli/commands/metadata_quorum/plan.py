@@ -85,7 +85,7 @@ def added(settings: Mapping[str, str]) -> NewController:
     if "node.id" not in settings:
         raise Failure(f"node.id not found in configuration file. {VALID}")
     if not settings["node.id"].strip().lstrip("-").isdigit():
-        raise Failure(f"node.id is no number in configuration file: {settings['node.id']}. {VALID}")
+        raise Failure(f"node.id is not a number in configuration file: {settings['node.id']}. {VALID}")
     node = int(settings["node.id"])
     if node < 0:
         raise Failure(f"node.id was negative in configuration file. {VALID}")

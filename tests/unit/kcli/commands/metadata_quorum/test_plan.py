@@ -64,7 +64,7 @@ def test_a_controller_is_parsed_from_its_properties() -> None:
     [
         ({"node.id": None}, f"node.id not found in configuration file. {plan.VALID}"),
         ({"node.id": "-2"}, f"node.id was negative in configuration file. {plan.VALID}"),
-        ({"node.id": "x"}, f"node.id is no number in configuration file: x. {plan.VALID}"),
+        ({"node.id": "x"}, f"node.id is not a number in configuration file: x. {plan.VALID}"),
         (
             {"process.roles": "broker"},
             f"process.roles did not contain 'controller' in configuration file. {plan.VALID}",
