@@ -20,6 +20,8 @@ from tests.support.broker import Broker
 
 PROGRAM = "rdkafka_performance"
 WRITTEN_RECORDS, READ_RECORDS = 400_000, 800_000
+# A producer needs some intervals of its report, even at a small scale.
+MIN_WRITTEN_RECORDS = 100_000
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 Settings = Mapping[str, object]
 
@@ -79,7 +81,7 @@ def _read(bench: Bench, system: System, settings: Settings) -> tuple[list[Measur
 
 def _written(bench: Bench, system: System, settings: Settings) -> tuple[list[Measurement], list[Measurement]]:
     """Each run writes a new topic."""
-    records = bench.records(WRITTEN_RECORDS)
+    records = max(MIN_WRITTEN_RECORDS, bench.records(WRITTEN_RECORDS))
 
     def ours(topic: str) -> Measurement:
         return tools.with_backlog(tools.produce(tools.ours, system.bootstrap, topic, records, settings), records)
