@@ -57,7 +57,8 @@ class LineSplitter:
         if b"\n" not in piece:
             self._keep(piece)
             return []
-        *lines, last = b"".join([*self._rest, piece]).split(b"\n")
+        *lines, last = piece.split(b"\n")
+        lines[0] = b"".join([*self._rest, lines[0]])
         self._rest, self._rest_size = [], 0
         self._keep(last)
         return lines
