@@ -25,8 +25,11 @@ class SentRecords(NamedTuple):
 
     def bytes(self, indexes: Sequence[int]) -> int:
         """The total size of the values with these indexes."""
-        sizes = self.sizes
-        return sizes * len(indexes) if isinstance(sizes, int) else sum([sizes[index] for index in indexes])
+        if isinstance(self.sizes, int):
+            return self.sizes * len(indexes)
+        if indexes[-1] - indexes[0] < len(indexes):  # there are no gaps
+            return sum(self.sizes[indexes[0] : indexes[-1] + 1])
+        return sum(map(self.sizes.__getitem__, indexes))
 
 
 class Latencies:

@@ -44,11 +44,10 @@ class Payloads(NamedTuple):
     keys: Values | None = None
     mean: float | None = None
 
-    def chunk(self, first: int, count: int, headers: Headers = ()) -> RecordChunk:
-        """The records from the index `first` on, which all have these headers."""
-        values = self.values(first, count)
-        keys = self.keys(first, count) if self.keys else ()
-        return RecordChunk(values, keys, [headers] * count if headers else ())
+    def chunk(self, first: int, values: list[bytes], headers: Headers) -> RecordChunk:
+        """The records with these values, from the index `first` on. They all have these headers."""
+        keys = self.keys(first, len(values)) if self.keys else ()
+        return RecordChunk(values, keys, [headers] * len(values) if headers else ())
 
 
 def random_letters(size: int, largest: int = 0, *, seed: int = 0, wide: bool = False) -> Payloads:

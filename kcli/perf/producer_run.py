@@ -196,8 +196,9 @@ class ProducerRun:
                     continue
                 count = max(1, min(count, due_count))
                 next_ms = pace.next_ms(elapsed, sent + count)
-            chunk = load.payloads.chunk(sent, count, load.headers)
-            sizes = [len(value or b"") for value in chunk.values] if load.payloads.size is None else load.payloads.size
+            values = load.payloads.values(sent, count)
+            sizes = list(map(len, values)) if load.payloads.size is None else load.payloads.size
+            chunk = load.payloads.chunk(sent, values, load.headers)
             transactions.before_send(now_ms)
             topic = load.topics[topic_index % len(load.topics)]
             producer.send_chunk(topic, chunk, mark=SentRecords(now_ms, sent, sizes))

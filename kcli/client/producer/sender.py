@@ -109,6 +109,10 @@ class Sender:
         """
         return len(self._network.topology.nodes) == 1
 
+    @property
+    def _is_poll_due(self) -> bool:
+        return self._network.now_ms() >= self._network.polled_ms + FULL_POLL_MS
+
     def _queue_of(self, topic: str, partition: int) -> PartitionQueue:
         queue = self._queues.get(TopicPartition(topic, partition))
         if queue is None:
@@ -168,7 +172,8 @@ class Sender:
         """
         self._linger_ms = math.inf
         try:
-            self._exchange(has_new_batches=False)  # the latency of a batch ends when its response is read
+            if self._is_poll_due:
+                self.poll(0)  # the latency of a batch ends when its response is read
             self._wait_for_small_backlog()
         finally:
             self._linger_ms = float(self._settings.linger_ms)
@@ -192,7 +197,7 @@ class Sender:
 
     def _exchange(self, *, has_new_batches: bool) -> None:
         """Receive and send without waiting. Cheaper than `poll`, which it calls only every few milliseconds."""
-        if self._network.now_ms() >= self._network.polled_ms + FULL_POLL_MS:
+        if self._is_poll_due:
             self.poll(0)
         elif self._network.receive() or has_new_batches or self._network.has_unsent_data:
             self._send_ready()

@@ -143,7 +143,7 @@ class _StepProducer:
         """Send a chunk. Its timestamp is the time at which it was due, from which the consumers measure."""
         overdue_ms = self._elapsed_ms() - self._timeline.pace.moment_ms(first)
         self._timestamp_ms = round(_wall_clock_ms() - overdue_ms)
-        chunk = self._payloads.chunk(first, count, self._headers)
+        chunk = self._payloads.chunk(first, self._payloads.values(first, count), self._headers)
         self._transactions.before_send(self._network.now_ms())
         self._producer.send_chunk(self._topic, chunk, mark=first)
 

@@ -72,6 +72,7 @@ def test_windows_of_two_processes_add_up() -> None:
 def test_the_size_of_some_of_the_records() -> None:
     assert SentRecords(0.0, 0, 100).bytes(range(3, 7)) == 400
     assert SentRecords(0.0, 0, [1, 2, 4, 8]).bytes([1, 3]) == 10
+    assert SentRecords(0.0, 0, [1, 2, 4, 8]).bytes(range(1, 3)) == 6
 
 
 def test_rates_are_divided_as_in_java() -> None:
