@@ -141,7 +141,7 @@ class Journal(Generic[EntryType]):
             print_message(f"The journal cannot be written. {no_folder.message}.")
         else:
             return entry
-        print_message("kcli will not be able to undo this change.")
+        print_message("This change cannot be undone with kcli.")
         return None
 
     def complete(self, entry: str, **rest: object) -> None:
