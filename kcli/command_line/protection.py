@@ -166,7 +166,8 @@ def _ask_for_name(context: str) -> bool:
     if not prompts.can_prompt():
         raise ChangeRefused(f"{protected} To change it without a terminal, add --yes.")
     with prompts.on_terminal():
-        print_message(f"{protected} To change it, type the name of the context: ", nl=False)
+        print_message(protected)
+        print_message("To change it, type the name of the context: ", nl=False)
     answer = sys.stdin.readline().strip()
     prompts.record_answer()
     return answer == context.strip()

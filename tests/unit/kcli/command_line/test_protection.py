@@ -27,7 +27,7 @@ from tests.support.waiting import free_port
 
 READ_ONLY = "The cluster of context 'prod' is read-only. To allow changes: kcli context set prod --writable\n"
 NEEDS_YES = "The cluster of context 'prod' is protected. To change it without a terminal, add --yes.\n"
-QUESTION = "The cluster of context 'prod' is protected. To change it, type the name of the context: "
+QUESTION = "The cluster of context 'prod' is protected.\nTo change it, type the name of the context: "
 # The metadata log of an idle cluster gets no empty records.
 QUIET = {
     "metadata.max.idle.interval.ms": "0",
