@@ -93,7 +93,6 @@ MUTANTS = (
         "elif leader.hw < next_offset:",
         "elif leader.hw < 0:",
         "the leader dies before a follower has the record",
-        seed=19,
     ),
     Mutant(
         "acknowledge-when-deposed",
@@ -102,7 +101,7 @@ MUTANTS = (
         "return ErrorCode.NOT_LEADER_OR_FOLLOWER",
         "return ErrorCode.NONE",
         "a deposed leader answers for records that its successor may not have",
-        seed=13,
+        seed=14,
     ),
     Mutant(
         "hw-ignores-isr-in-flight",
