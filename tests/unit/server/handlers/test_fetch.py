@@ -6,7 +6,6 @@ from uuid import UUID
 
 import pytest
 
-from kcli_protocol.acls import Operation, Pattern, Permission, Resource
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import ZERO_UUID, NodeId
 from kcli_protocol.messages.fetch import (
@@ -21,13 +20,13 @@ from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.log.partition_log import AppendOrigin
 from kcli_server.log.uncached_reads import LOADS_PER_READ
 from kcli_server.metadata.metadata_records import (
-    AccessControlEntryRecord,
     RemoveAccessControlEntryRecord,
     RemoveTopicRecord,
 )
 from kcli_server.ports import ThreadJob
-from tests.support.data_plane import DataPlane, topic_id
+from tests.support.data_plane import topic_id
 from tests.support.fetch_requests import append, bases, fetch, request, row, rows, want
+from tests.unit.server.handlers.fetch_worlds import allow
 from tests.unit.server.handlers.worlds import plane
 
 TWO = NodeId(2)
@@ -316,19 +315,6 @@ async def test_a_session_returns_only_what_changed() -> None:
     with pytest.raises(Rejected) as caught:
         await fetch(p, session_epoch=2, **session)
     assert caught.value.code == ErrorCode.INVALID_FETCH_SESSION_EPOCH
-
-
-def allow(p: DataPlane, *topics: str) -> list[AccessControlEntryRecord]:
-    """Let the client read these topics. Returns the ACLs."""
-    acls = [
-        AccessControlEntryRecord(
-            UUID(int=number), Resource.TOPIC, name, Pattern.LITERAL, p.client.principal, "*", Operation.READ,
-            Permission.ALLOW,
-        )
-        for number, name in enumerate(topics)
-    ]  # fmt: skip
-    p.publish(*acls)
-    return acls
 
 
 @pytest.mark.parametrize("version", [12, 13])

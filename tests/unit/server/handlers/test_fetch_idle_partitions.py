@@ -8,7 +8,6 @@ from random import Random
 import pytest
 
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.ids import NodeId
 from kcli_protocol.records.control import EndTxn, batch_of
 from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.handlers.fetch import PARTITIONS_A_TURN, handle
@@ -18,11 +17,9 @@ from kcli_server.model.settings.broker_replication import LEADER_SELECTOR
 from tests.support.data_plane import topic_id
 from tests.support.fetch_requests import append, bases, fetch, request, row, rows, want
 from tests.support.thorough import seeds
-from tests.unit.server.handlers.test_fetch import allow
-from tests.unit.server.handlers.test_fetch_nearby import feed, follows, leads, rack_aware
+from tests.unit.server.handlers.fetch_worlds import TWO, allow, feed, follows, leads, rack_aware
 from tests.unit.server.handlers.worlds import plane
 
-TWO = NodeId(2)
 TRANSACTION = {"producer_id": 7, "producer_epoch": 0, "transactional": True}
 
 
