@@ -23,6 +23,7 @@
 ##   guard-mutants   check that the tests catch the loss of each safety check (MUTANT=...)
 ##   moves           run reassignments on a model of a cluster (SEEDS=1000, SEED=...)
 ##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
+##   compiled-tests  run the tests of the compiled modules, and chaos, on the compiled build (SECONDS=60)
 ##   conformance     test against Apache Kafka and other clients
 ##   browser         test the monitor's web UI in chromium (KAFKA=1)
 ##   hosts           test kcli hosts over SSH; needs root
@@ -33,7 +34,7 @@
 ##   bench-page      do the same, and update docs/performance.md and the README
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos compiled conformance browser hosts containers bench bench-page cluster rewrite docs pictures
+.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos compiled compiled-tests conformance browser hosts containers bench bench-page cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -56,6 +57,10 @@ READY := $(INSTALLED) $(CODECS)
 unexport PYTHONDONTWRITEBYTECODE
 # The type checker runs with `nice`, and so takes the time in which all tests wait for servers.
 LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
+IN_PARALLEL := -n auto --dist loadfile --no-loadscope-reorder
+TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tests/unit/kcli/client tests/unit/kcli/perf \
+  tests/unit/kcli/records $(wildcard tests/unit/kcli/commands/console_* tests/unit/kcli/commands/test_*_perf_test.py) \
+  tests/golden/test_questions.py tests/golden/test_records.py
 QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
 
 $(INSTALLED): pyproject.toml constraints.txt
@@ -78,6 +83,13 @@ $(COMPILED_BIN)/.installed: pyproject.toml constraints.txt hatch_build.py $(filt
 
 compiled: $(COMPILED_BIN)/.installed ; $(COMPILED_BIN)/kcli --version
 
+# A copy of the tests runs in a directory without the source, which Python would import instead of the installation.
+compiled-tests: compiled
+	rm -rf build/compiled-tests && mkdir -p build/compiled-tests .cache
+	cp -R pyproject.toml schemas tests build/compiled-tests && ln -s ../../.cache build/compiled-tests
+	cd build/compiled-tests && ../compiled-venv/bin/pytest $(IN_PARALLEL) tests/compiled $(TESTS_OF_COMPILED_MODULES)
+	cd build/compiled-tests && ../compiled-venv/bin/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
+
 # The site's tools have an environment of their own, so that `make demo` and `make test` do not install them.
 $(DOCS_BIN)/.installed: docs/site/requirements.txt
 	$(PYTHON) -m venv build/docs-venv
@@ -97,7 +109,7 @@ fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
 test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TESTS)"
-pytest: $(READY)       ; $(BIN)/pytest -n auto --dist loadfile --no-loadscope-reorder $(PYTEST_OPTIONS)
+pytest: $(READY)       ; $(BIN)/pytest $(IN_PARALLEL) $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
 moves: $(READY)        ; $(BIN)/python -m tests.moves --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))

@@ -22,6 +22,7 @@ jobs:
           - make sim-mutants
           - make guard-mutants
           - make chaos SECONDS=540
+          - make compiled-tests SECONDS=540
           - make conformance
           - make browser
           - sudo make hosts

@@ -215,7 +215,7 @@ class Json(Formatter):
     A decoded key or value has further fields; the others always have the bytes, so that the record can be copied.
     """
 
-    parts = ("key", "value")
+    parts: Collection[str] = ("key", "value")
     prints_headers = True
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:

@@ -1,0 +1,33 @@
+"""Proves that `make compiled-tests` tests the compiled code: in this process, in commands and in nodes."""
+
+import sys
+import tomllib
+from importlib import import_module
+from importlib.machinery import ExtensionFileLoader
+from pathlib import Path
+
+import pytest
+
+from tests.support.broker import ROOT, Broker, RunningKcli
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
+MODULES = PROJECT["tool"]["hatch"]["build"]["hooks"]["custom"]["compiled-modules"]
+
+
+@pytest.mark.parametrize("name", MODULES)
+def test_a_listed_module_is_compiled(name: str) -> None:
+    assert isinstance(import_module(name).__loader__, ExtensionFileLoader)
+
+
+def test_a_command_reports_the_compiled_build() -> None:
+    with RunningKcli("--version") as kcli:
+        assert kcli.process.wait() == 0
+        assert kcli.stdout.endswith(b" [compiled]\n")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
+def test_a_node_that_is_started_as_in_chaos_has_loaded_the_compiled_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Broker, "fork_servers", {})
+    with Broker(tmp_path) as node:
+        mapped_files = Path(f"/proc/{node.pid}/maps").read_text()
+    assert import_module("kcli_server.log.partition_log").__file__ in mapped_files
