@@ -83,7 +83,7 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_settings)
     run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_settings)
     url = f"git+{repository.as_uri()}"
-    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", folder, url)
+    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", folder, url, KCLI_COMPILE="0")
     (built,) = folder.glob("*.whl")
     return built
 
@@ -134,6 +134,25 @@ def test_a_wheel_brings_nothing_but_kclis_names(wheel: Path) -> None:
     assert "kcli/schemas/output/topics.schema.json" in names  # a link in the repository, files for its users
     assert "kcli_schemas/include/confluent/meta.proto" in names
     assert "kcli/monitor/page/uplot/LICENSE" in names
+
+
+def test_the_default_wheel_is_pure_python(wheel: Path) -> None:
+    assert wheel.name.endswith("-py3-none-any.whl")
+
+
+@pytest.mark.parametrize(
+    ("options", "variables", "message"),
+    [
+        ([], {"KCLI_COMPILE": "1", "CC": "absent-cc"}, "KCLI_COMPILE=1 needs a C compiler, but absent-cc was not found."),
+        (["--editable"], {"KCLI_COMPILE": "1"}, "An editable installation cannot be compiled."),
+        ([], {"KCLI_COMPILE": "yes"}, "KCLI_COMPILE is 'yes'."),
+    ],
+)
+def test_an_impossible_compiled_build_fails_with_the_reason(
+    options: list[str], variables: dict[str, str], message: str
+) -> None:
+    with pytest.raises(AssertionError, match=re.escape(message)):
+        run(sys.executable, "-m", "pip", "install", "--dry-run", "--no-deps", *options, ROOT, **variables)
 
 
 def test_pip_installs_it_beside_an_application(environment: Path, tmp_path: Path) -> None:

@@ -1,20 +1,17 @@
 """Proves that `make compiled-tests` tests the compiled code: in this process, in commands and in nodes."""
 
 import sys
-import tomllib
 from importlib import import_module
 from importlib.machinery import ExtensionFileLoader
 from pathlib import Path
 
 import pytest
 
-from tests.support.broker import ROOT, Broker, RunningKcli
-
-PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
-MODULES = PROJECT["tool"]["hatch"]["build"]["hooks"]["custom"]["compiled-modules"]
+from tests.support.broker import Broker, RunningKcli
+from tests.support.compiled_modules import COMPILED_MODULES
 
 
-@pytest.mark.parametrize("name", MODULES)
+@pytest.mark.parametrize("name", COMPILED_MODULES)
 def test_a_listed_module_is_compiled(name: str) -> None:
     assert isinstance(import_module(name).__loader__, ExtensionFileLoader)
 
