@@ -58,8 +58,8 @@ unexport PYTHONDONTWRITEBYTECODE
 # The type checker runs with `nice`, and so takes the time in which all tests wait for servers.
 LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
 IN_PARALLEL := -n auto --dist loadfile --no-loadscope-reorder
-TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tests/unit/kcli/client tests/unit/kcli/perf \
-  tests/unit/kcli/records $(wildcard tests/unit/kcli/commands/console_* tests/unit/kcli/commands/test_*_perf_test.py) \
+TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tests/unit/kcli/client \
+  $(wildcard $(addprefix tests/unit/kcli/commands/,console_* copy dead_letters test_*_perf_test.py)) \
   tests/golden/test_questions.py tests/golden/test_records.py
 QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
 

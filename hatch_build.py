@@ -28,7 +28,8 @@ REQUESTS = (
 # All compiled code is in one library, so that modules call one another directly. mypyc adds "__mypyc" to this name.
 LIBRARY = "kcli_protocol.compiled"
 # An isolated build has none of kcli's dependencies, and `make lint` checks the modules that are not compiled.
-MYPY_OPTIONS = ("--config-file=", "--ignore-missing-imports", "--follow-imports=silent")
+# Code that mypy wrongly considers unreachable would raise an error when it runs, so the build must fail instead.
+MYPY_OPTIONS = ("--config-file=", "--ignore-missing-imports", "--follow-imports=silent", "--warn-unreachable")
 
 
 def write_codecs() -> None:

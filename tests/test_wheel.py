@@ -143,7 +143,11 @@ def test_the_default_wheel_is_pure_python(wheel: Path) -> None:
 @pytest.mark.parametrize(
     ("options", "variables", "message"),
     [
-        ([], {"KCLI_COMPILE": "1", "CC": "absent-cc"}, "KCLI_COMPILE=1 needs a C compiler, but absent-cc was not found."),
+        (
+            [],
+            {"KCLI_COMPILE": "1", "CC": "absent-cc"},
+            "KCLI_COMPILE=1 needs a C compiler, but absent-cc was not found.",
+        ),
         (["--editable"], {"KCLI_COMPILE": "1"}, "An editable installation cannot be compiled."),
         ([], {"KCLI_COMPILE": "yes"}, "KCLI_COMPILE is 'yes'."),
     ],

@@ -23,7 +23,9 @@ def test_a_command_reports_the_compiled_build() -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
-def test_a_node_that_is_started_as_in_chaos_has_loaded_the_compiled_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_node_that_is_started_as_in_chaos_has_loaded_the_compiled_log(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(Broker, "fork_servers", {})
     with Broker(tmp_path) as node:
         mapped_files = Path(f"/proc/{node.pid}/maps").read_text()

@@ -58,6 +58,12 @@ def test_a_container_without_a_word_is_a_broker_that_ends_when_it_is_asked_to(do
     assert "has stopped" in kafka.log
 
 
+def test_the_image_has_the_compiled_build(docker: Engine) -> None:
+    container = docker.run("version", {}, ["kcli", "--version"])
+    assert container.wait() == 0
+    assert container.log.endswith(" [compiled]\n")
+
+
 def test_a_container_that_is_stopped_while_it_starts_does_not_wait_to_be_killed(docker: Engine) -> None:
     """The first process of a container gets no signal for which it has no handler."""
     for line in ("===> User", "===> Configuring", "===> Using provided cluster id"):

@@ -147,7 +147,7 @@ class Text(Formatter):
         self._separator = text("key.separator", "\t")
         self._end = text("line.separator", "\n")
         self._header_separator = text("headers.separator", ",")
-        self._null_literal = text("null.literal", "null")
+        self._null = text("null.literal", "null")
         self._decoders: dict[str, Decode | None] = {}
         for field in ("key", "value", "headers"):
             name = properties.get(f"{field}.deserializer")
@@ -184,7 +184,7 @@ class Text(Formatter):
 
     def _contents(self, name: str, contents: list[bytes | None]) -> list[bytes]:
         """Keys or values as they are printed."""
-        null, decode = self._null_literal, self._decoders[name]
+        null, decode = self._null, self._decoders[name]
         if decode is None:
             return [null if content is None else content for content in contents]
         return [null if content is None else decode(content) for content in contents]
@@ -215,7 +215,7 @@ class Json(Formatter):
     A decoded key or value has further fields; the others always have the bytes, so that the record can be copied.
     """
 
-    parts: Collection[str] = ("key", "value")
+    parts = ("key", "value")
     prints_headers = True
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:

@@ -11,24 +11,30 @@ Source: KIP-98 (format), KIP-534 (delete horizon).
 import struct
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 
-HEADER_SIZE = 61
-MAGIC = 2
-LENGTH_END = 12  # batch_length is the number of bytes after itself
-CRC_FROM = 21  # the CRC covers everything from `attributes` on
-ATTRIBUTES_AT = 22  # the low byte of the attributes, which has all flags
-MIN_BATCH_LENGTH = HEADER_SIZE - LENGTH_END
+HEADER_SIZE: Final = 61
+MAGIC: Final = 2
+LENGTH_END: Final = 12  # batch_length is the number of bytes after itself
+CRC_FROM: Final = 21  # the CRC covers everything from `attributes` on
+ATTRIBUTES_AT: Final = 22  # the low byte of the attributes, which has all flags
+MIN_BATCH_LENGTH: Final = HEADER_SIZE - LENGTH_END
 
-CODEC_MASK, APPEND_TIME, TRANSACTIONAL, CONTROL, DELETE_HORIZON = 0x07, 0x08, 0x10, 0x20, 0x40
+# The bits of the attributes.
+CODEC_MASK: Final = 0x07
+APPEND_TIME: Final = 0x08
+TRANSACTIONAL: Final = 0x10
+CONTROL: Final = 0x20
+DELETE_HORIZON: Final = 0x40
+
 NONE, GZIP, SNAPPY, LZ4, ZSTD = range(5)
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
-NO_TIMESTAMP = -1
-NO_PRODUCER_ID = -1
-MAX_SEQUENCE = 0x7FFFFFFF
+NO_TIMESTAMP: Final = -1
+NO_PRODUCER_ID: Final = -1
+MAX_SEQUENCE: Final = 0x7FFFFFFF
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 header_fields = _HEADER.unpack_from

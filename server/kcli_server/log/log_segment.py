@@ -174,14 +174,14 @@ class LogSegment:
     def offsets(self) -> OffsetIndex:
         if self._offsets is None:
             self._load()
-            assert self._offsets is not None
+        assert self._offsets is not None
         return self._offsets
 
     @property
     def times(self) -> TimeIndex:
         if self._times is None:
             self._load()
-            assert self._times is not None
+        assert self._times is not None
         return self._times
 
     @property

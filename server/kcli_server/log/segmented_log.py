@@ -12,6 +12,7 @@ Source: KAFKA-10778 (fencing).
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import NoReturn
 from uuid import UUID
 
@@ -247,14 +248,14 @@ class SegmentedLog:
 
     def sync_before_roll(self, on_done: Callable[[], None]) -> SyncJob:
         """Sync what the next roll needs on disk, so that the roll itself waits only briefly."""
+        paths = [*self.unsynced.paths, self._active.log_path]
+        return SyncJob(self._disk, paths, [], partial(self._on_synced_before_roll, on_done))
 
-        def finished(error: OSError | None) -> None:
-            with suppress(StorageFailed), self.fence_on_error():  # reported to the owner
-                if error is not None:
-                    raise error
-            on_done()
-
-        return SyncJob(self._disk, [*self.unsynced.paths, self._active.log_path], [], finished)
+    def _on_synced_before_roll(self, on_done: Callable[[], None], error: OSError | None) -> None:
+        with suppress(StorageFailed), self.fence_on_error():  # reported to the owner
+            if error is not None:
+                raise error
+        on_done()
 
     def _start_segment(self, base: int, timestamp_ms: int) -> None:
         interval = self._settings.index_interval_bytes

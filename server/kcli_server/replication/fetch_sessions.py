@@ -104,7 +104,7 @@ class FetchSession:
     awake: dict[SessionPartition, None] = field(init=False)
     wake_count: int = 0
     polls: dict[Any, None] = field(default_factory=dict)
-    conditions: object = None
+    conditions: Any = None
     is_authorized: bool = False
     broker_epoch: int = -1  # of a follower
 

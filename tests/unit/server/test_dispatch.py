@@ -35,7 +35,6 @@ from kcli_server.authorization.request_authorizer import RequestAuthorizer
 from kcli_server.handlers.metadata import PORTION
 from kcli_server.metadata.image import Image
 from kcli_server.net.service import AfterWrite, Answer, Disconnect, Service
-from kcli_server.replication.fetch_sessions import FetchSessions
 from kcli_server.request_context import ClientConnection
 from tests.support.data_plane import DataPlane
 from tests.unit.server.handlers.worlds import plane, run
@@ -251,7 +250,7 @@ async def test_a_refusal_is_the_apis_own_error_response() -> None:
     assert fetched.error_code == ErrorCode.FETCH_SESSION_ID_NOT_FOUND
 
 
-class Broken(FetchSessions):
+class Broken:
     """A bug, where handlers may meet one."""
 
     def plan(self, *args: Any, **options: Any) -> Any:
@@ -261,7 +260,7 @@ class Broken(FetchSessions):
 def test_a_bug_is_logged_with_its_traceback_and_answered(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         p = plane(a=1)
-        p.broker.fetch_sessions = Broken(1)
+        p.broker.fetch_sessions = Broken()
         service = p.connect()
         assert ask(service, 1, 12, fetch("a")).error_code == ErrorCode.UNKNOWN_SERVER_ERROR
         assert ask(service, 1, 4, fetch("a")).responses[0].partitions[0].error_code == ErrorCode.UNKNOWN_SERVER_ERROR

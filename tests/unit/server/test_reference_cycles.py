@@ -18,6 +18,7 @@ from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopi
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol
 from kcli_security import tls
+from kcli_server.log.partition_log import PartitionLog
 from kcli_server.net.connection import Connection, ConnectionOptions
 from kcli_server.net.tcp_network import TcpNetwork
 from kcli_server.ports import Tls
@@ -121,9 +122,11 @@ async def test_nothing_stays_of_deleted_partitions_and_their_coordinators() -> N
     join = JoinGroupRequest("g", 10_000, 10_000, "", None, "consumer", [JoinGroupRequestProtocol("range")])
     assert not (await world.ask(ApiKey.JOIN_GROUP, join, 3)).error_code
     shard = node.broker.group_coordinator.shard_for("g")
-    parts = [weakref.ref(part) for part in (shard, shard.core, shard.partition.log)]
+    parts = [weakref.ref(part) for part in (shard, shard.core)]
+    log_id = id(shard.partition.log)  # a compiled class has no weak references
     del shard
     await world.ask(ApiKey.DELETE_TOPICS, DeleteTopicsRequest(topics=[DeleteTopicState("__consumer_offsets")]))
     await asyncio.sleep(600)  # the folders are deleted after a delay
-    assert [part() for part in parts] == [None, None, None]
+    assert [part() for part in parts] == [None, None]
+    assert not [log for log in gc.get_objects() if type(log) is PartitionLog and id(log) == log_id]
     await node.stop()
