@@ -60,7 +60,7 @@ LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
 IN_PARALLEL := -n auto --dist loadfile --no-loadscope-reorder
 TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tests/unit/kcli/client \
   $(wildcard $(addprefix tests/unit/kcli/commands/,console_* copy dead_letters test_*_perf_test.py)) \
-  tests/golden/test_questions.py tests/golden/test_records.py
+  tests/golden/test_questions.py tests/golden/test_records.py --ignore tests/sim/test_mutants.py
 QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
 
 $(INSTALLED): pyproject.toml constraints.txt

@@ -2,7 +2,7 @@
 
 import sys
 from importlib import import_module
-from importlib.machinery import ExtensionFileLoader
+from importlib.machinery import EXTENSION_SUFFIXES, ExtensionFileLoader
 from pathlib import Path
 
 import pytest
@@ -29,4 +29,4 @@ def test_a_node_that_is_started_as_in_chaos_has_loaded_the_compiled_log(
     monkeypatch.setattr(Broker, "fork_servers", {})
     with Broker(tmp_path) as node:
         mapped_files = Path(f"/proc/{node.pid}/maps").read_text()
-    assert import_module("kcli_server.log.partition_log").__file__ in mapped_files
+    assert f"kcli_server/log/partition_log{EXTENSION_SUFFIXES[0]}" in mapped_files
