@@ -60,7 +60,10 @@ LINT_AND_PYTEST := --no-print-directory --jobs 2 lint pytest
 IN_PARALLEL := -n auto --dist loadfile --no-loadscope-reorder
 TESTS_OF_COMPILED_MODULES := tests/sim tests/unit/protocol tests/unit/server tests/unit/kcli/client \
   $(wildcard $(addprefix tests/unit/kcli/commands/,console_* copy dead_letters test_*_perf_test.py)) \
-  tests/golden/test_questions.py tests/golden/test_records.py --ignore tests/sim/test_mutants.py
+  tests/golden/test_questions.py tests/golden/test_records.py tests/conformance/test_kcli_transactions.py
+# These read or patch the source, or count Python's function calls.
+ONLY_FOR_PURE_PYTHON := --ignore tests/sim/test_mutants.py --ignore tests/unit/server/test_waiting.py \
+  --deselect tests/unit/protocol/test_api.py::test_generated_messages_are_current
 QUICK_TESTS := -p tests.support.quick -q --ignore tests/sim --ignore tests/conformance --ignore tests/chaos
 
 $(INSTALLED): pyproject.toml constraints.txt
@@ -86,8 +89,8 @@ compiled: $(COMPILED_BIN)/.installed ; $(COMPILED_BIN)/kcli --version
 # A copy of the tests runs in a directory without the source, which Python would import instead of the installation.
 compiled-tests: compiled
 	rm -rf build/compiled-tests && mkdir -p build/compiled-tests .cache
-	cp -R pyproject.toml schemas tests build/compiled-tests && ln -s ../../.cache build/compiled-tests
-	cd build/compiled-tests && ../compiled-venv/bin/pytest $(IN_PARALLEL) tests/compiled $(TESTS_OF_COMPILED_MODULES)
+	cp -R pyproject.toml docs schemas tests build/compiled-tests && ln -s ../../.cache build/compiled-tests
+	cd build/compiled-tests && ../compiled-venv/bin/pytest $(IN_PARALLEL) tests/compiled $(TESTS_OF_COMPILED_MODULES) $(ONLY_FOR_PURE_PYTHON)
 	cd build/compiled-tests && ../compiled-venv/bin/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 
 # The site's tools have an environment of their own, so that `make demo` and `make test` do not install them.

@@ -14,6 +14,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import TOPIC_IDS, partitions_by_topic
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.partition_queue import PartitionQueue
 from kcli.client.producer.producer import Producer
@@ -185,7 +186,12 @@ class TransactionalProducer(Producer):
     """Methods raise Failure after max.block.ms, and may then be called again."""
 
     def __init__(
-        self, network: Network, settings: ProducerSettings, *, failed: Callable[[FailedRecords], None], **more: Any
+        self,
+        network: Network,
+        settings: ProducerSettings,
+        *,
+        failed: Callable[[FailedRecords], None],
+        delivered: Callable[[str, int, Batch], None] = lambda topic, partition, batch: None,
     ) -> None:
         self._transactions = TransactionRequests(network, settings)
 
@@ -193,7 +199,7 @@ class TransactionalProducer(Producer):
             self._transactions.state.fail(Failure(failed_records.records[0][2]))
             failed(failed_records)
 
-        super().__init__(network, settings, identity=self._transactions, failed=on_failed, **more)
+        super().__init__(network, settings, identity=self._transactions, failed=on_failed, delivered=delivered)
 
     def start(self) -> None:
         """Request the producer id from the coordinator. Raises Failure."""
