@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from kcli_protocol.errors import ErrorCode
 
-SUCCESS, FAILED, INTERRUPTED = 0, 1, 130
+SUCCESS = 0
+FAILED = 1
+INTERRUPTED = 130
 FEW = 5  # names in a message
 NO_BROKER = "Start one with 'kcli cluster up', or specify yours with --bootstrap-server HOST:PORT."
 
@@ -29,7 +31,10 @@ class Failure(Exception):
         self, message: str, advice: str | None = None, exit_code: int = FAILED, *, command: Sequence[str] = ()
     ) -> None:
         super().__init__(message)
-        self.message, self.advice, self.exit_code, self.command = message, advice, exit_code, command
+        self.message = message
+        self.advice = advice
+        self.exit_code = exit_code
+        self.command = command
         self.stdout = False  # Kafka prints failures with such a prefix on standard output
 
     @property

@@ -69,7 +69,8 @@ class HistoryCommand(options.Tool):
 
     def __init__(self, *args: Any, journal: Journal[Any], summary_of: Callable[[Any], str], **rest: Any) -> None:
         super().__init__(*args, **rest)
-        self.journal, self.summary_of = journal, summary_of
+        self.journal = journal
+        self.summary_of = summary_of
 
 
 def history_command(

@@ -176,7 +176,8 @@ class Delivery(Generic[Key, Value]):
 
     def _is_awaited(self, key: Key) -> bool:
         """A value that was there before, or may have been, proves nothing about a request without an answer."""
-        resources, new = self._resources, self._new[key]
+        resources = self._resources
+        new = self._new[key]
         if self._outcomes[key] == REJECTED or not resources.is_visible(key, new):
             return False
         return self._outcomes[key] == DONE or (

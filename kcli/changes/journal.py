@@ -107,11 +107,14 @@ class Journal(Generic[EntryType]):
         quick_check: Callable[[Any], bool] | None = None,
         indent: int | None = 1,
     ) -> None:
-        self.tool, self.command = tool, command or tool
+        self.tool = tool
+        self.command = command or tool
         self._schema = schema
         self._read = read
         self._advice = f"See 'kcli {self.command} history'."
-        self._missing, self._noun, self._elsewhere = missing, noun, elsewhere or self._advice
+        self._missing = missing
+        self._noun = noun
+        self._elsewhere = elsewhere or self._advice
         self._quick_check = quick_check
         self._indent = indent
 
@@ -172,7 +175,8 @@ class Journal(Generic[EntryType]):
 
     def entries(self) -> tuple[tuple[EntryType, ...], tuple[Failure, ...]]:
         """All readable entries, the newest last, and the errors of the others."""
-        readable, errors = [], []
+        readable = []
+        errors = []
         for entry in self.ids():
             try:
                 readable.append(self.read(entry))

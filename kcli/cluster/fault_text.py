@@ -59,7 +59,8 @@ def rule_text(rule: Rule) -> str:
 
 def untrue_error_notice(rule: Rule, option: str) -> str | None:
     """A notice for a rule whose error reports a state that it does not cause. `option` is the spelling of for-real."""
-    effect, true_error = rule.effect, TRUE_ERRORS.get(str(rule.effect.error))
+    effect = rule.effect
+    true_error = TRUE_ERRORS.get(str(rule.effect.error))
     if true_error is None or effect.for_real or (effect.after_work and true_error.change is StateChange.APPEND):
         return None
     notice = f"Fault {rule.id} only returns {effect.error} without causing its condition: {true_error.change.value}."
@@ -96,7 +97,9 @@ def status_data(rules: Sequence[CountedRule]) -> dict[str, object]:
 
 
 def rule_data(counted: CountedRule) -> dict[str, object]:
-    rule, selector, effect = counted.rule, counted.rule.selector, counted.rule.effect
+    rule = counted.rule
+    selector = counted.rule.selector
+    effect = counted.rule.effect
     return {
         "id": rule.id,
         "requests": list(selector.requests),

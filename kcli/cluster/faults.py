@@ -92,7 +92,8 @@ def _brokers(cluster: LocalCluster) -> list[int]:
 
 def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: FaultOptions) -> Rule:
     """The rule that a user has described, without an id. Raises as `make_selector`."""
-    selector, error = make_selector(cluster, request, options, FaultOptions), options.get("error")
+    selector = make_selector(cluster, request, options, FaultOptions)
+    error = options.get("error")
     flags: dict[str, Any] = {name: bool(options.get(name)) for name in EFFECT_FLAGS}
     effect = Effect(
         error=None if error is None else fault_plan.error_name(error),

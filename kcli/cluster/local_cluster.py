@@ -15,9 +15,15 @@ from kcli.files.user_folders import CLONE_SCHEMAS
 from kcli_protocol.properties import format_properties
 from kcli_server.model.cluster_folder import API_VERSIONS_RELEASE, FAULTS, RECORDINGS
 
-LOCK, PARTITION, REMOVED = ".lock", "partition", "removed"
-CERTIFICATE, USERS = "ca.pem", "users"  # of a secured cluster: its authority, and who has a client.properties here
-CLONE_STATE, PENDING_SNAPSHOT = "clone.json", "pending-snapshot"  # of a clone
+LOCK = ".lock"
+PARTITION = "partition"
+REMOVED = "removed"
+CERTIFICATE = "ca.pem"  # the CA of a secured cluster
+USERS = "users"  # who has client properties here
+# The files of a clone.
+CLONE_STATE = "clone.json"
+PENDING_SNAPSHOT = "pending-snapshot"
+
 TO_RESTART = "nodes-to-restart"
 # This variable replaces the default folder. `kcli cluster run` sets it.
 DIR_VARIABLE = "KCLI_CLUSTER_DIR"

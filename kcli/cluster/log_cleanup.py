@@ -15,7 +15,8 @@ from kcli.text.spelling import did_you_mean
 from kcli_server.model.cluster_folder import APPLY_RETENTION, COMPACT, LED_PARTITIONS
 
 POLL_S = 0.05
-COMPACT_POLICY, DELETE_POLICY = "compact", "delete"
+COMPACT_POLICY = "compact"
+DELETE_POLICY = "delete"
 COMMANDS = {COMPACT_POLICY: COMPACT, DELETE_POLICY: APPLY_RETENTION}
 
 

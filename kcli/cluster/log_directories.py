@@ -16,9 +16,13 @@ from kcli.client.model import DirectoryMeta
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.errors import Failure
 
-SETTINGS, META = "server.properties", "meta.properties"
-PLACE_NOTE, OWNER_NOTE = "place", ".kcli-node"  # in a node's folder, and in a directory elsewhere
-LOG_DIRS, LOG_DIR, METADATA_DIR = "log.dirs", "log.dir", "metadata.log.dir"
+SETTINGS = "server.properties"
+META = "meta.properties"
+PLACE_NOTE = "place"  # in a node's directory
+OWNER_NOTE = ".kcli-node"  # in a log directory elsewhere
+LOG_DIRS = "log.dirs"
+LOG_DIR = "log.dir"
+METADATA_DIR = "metadata.log.dir"
 
 
 def all_directories(settings: Mapping[str, str]) -> list[str]:
@@ -39,7 +43,8 @@ def relocated_settings(settings: Mapping[str, str], node: str) -> dict[str, str]
 
     node  the node's folder
     """
-    cluster, last_cluster = os.path.dirname(node), os.path.dirname(last_node_folder(settings, node))
+    cluster = os.path.dirname(node)
+    last_cluster = os.path.dirname(last_node_folder(settings, node))
     changes = {}
     for name in (LOG_DIRS, LOG_DIR, METADATA_DIR):
         paths = _split(settings.get(name, ""))

@@ -38,7 +38,8 @@ def create_cluster(
     from kcli.server_files import new_id
 
     local.check_names(nodes)
-    credentials, common_settings = list[ScramCredential](), {**node_settings.NO_GROUP_DELAYS, **config}
+    credentials = list[ScramCredential]()
+    common_settings = {**node_settings.NO_GROUP_DELAYS, **config}
     if secure:
         from kcli.cluster import cluster_secrets
 

@@ -19,7 +19,8 @@ from kcli.errors import Failure
 from kcli_server.model.cluster_folder import COMMAND_SUFFIX, RELOAD, REPLY_SUFFIX, UNFINISHED_SUFFIX
 
 TIMEOUT_S = 30.0
-FIRST_POLL_S, LONGEST_POLL_S = 0.001, 0.02
+FIRST_POLL_S = 0.001
+LONGEST_POLL_S = 0.02
 
 
 def reload_nodes(folders: Sequence[NodeFolder]) -> None:
@@ -81,8 +82,10 @@ def _write_command(path: str, text: str) -> None:
 def _wait_for_replies(
     paths: Mapping[NodeFolder, str], name: str, timeout_s: float, tick: Callable[[], None]
 ) -> dict[int, Any]:
-    results, waiting = {}, list(paths)
-    deadline, pause_s = time.monotonic() + timeout_s, FIRST_POLL_S
+    results = {}
+    waiting = list(paths)
+    deadline = time.monotonic() + timeout_s
+    pause_s = FIRST_POLL_S
     while waiting:
         folder = waiting[0]
         reply = _read_reply(paths[folder] + REPLY_SUFFIX)

@@ -25,8 +25,13 @@ from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS
 
 STOP_TIMEOUT_S = 60.0
 SIGNAL_TIMEOUT_S = 5.0
-RUNNING, PAUSED, STOPPING, STOPPED, CRASHED = "running", "paused", "stopping", "stopped", "crashed"
-SETTINGS, META = log_directories.SETTINGS, log_directories.META
+RUNNING = "running"
+PAUSED = "paused"
+STOPPING = "stopping"
+STOPPED = "stopped"
+CRASHED = "crashed"
+SETTINGS = log_directories.SETTINGS
+META = log_directories.META
 PREFIX = "node-"
 LOCK = ".lock"  # a server holds it in each of its log directories
 DISK_FULL_BYTES = 1 << 16  # with less free space, a node may not even be able to log that its disk is full

@@ -21,8 +21,10 @@ FIRST_CONNECTION_PORT = 32_768  # outgoing connections may use ports from here o
 LAST_PORT = 65_535
 MAX_CONTROLLERS = 3
 MAX_NODES = 32  # of one machine
-BROKER, CONTROLLER = "broker", "controller"
-METRICS, REGISTRY = "metrics.listener", "schema.registry.listener"
+BROKER = "broker"
+CONTROLLER = "controller"
+METRICS = "metrics.listener"
+REGISTRY = "schema.registry.listener"
 DEFAULT_REGISTRY_PORT = 8081
 
 # Apache Kafka lets a new group wait 3 s for further members. On one machine, that only makes each test slower.
@@ -200,7 +202,8 @@ def plan_new_brokers(
     _check_size(len(nodes) + len(ids))
     brokers = [node for node in nodes if node.port is not None]
     used_ports = {port for node in nodes for port in (node.port, node.controller_port, node.registry_port) if port}
-    last, allocate = max(node.port or 0 for node in brokers), _allocator_avoiding(used_ports, allocate_port)
+    last = max(node.port or 0 for node in brokers)
+    allocate = _allocator_avoiding(used_ports, allocate_port)
     requested = _consecutive_ports("--port", port, ids)
     if conflicts := used_ports & {*requested.values()}:
         raise Failure(f"--port {port}: port {min(conflicts)} is used by another node.")
@@ -250,7 +253,8 @@ def config_of_node(config: Mapping[str, str], node: int) -> dict[str, str]:
 
 def replication_defaults(failure_domains: int) -> dict[str, str]:
     """Replication factors for a cluster with so many brokers, or hosts, that can fail independently."""
-    replicas, in_sync = str(min(3, failure_domains)), str(min(2, failure_domains))
+    replicas = str(min(3, failure_domains))
+    in_sync = str(min(2, failure_domains))
     return {
         "default.replication.factor": replicas,
         "offsets.topic.replication.factor": replicas,
@@ -311,14 +315,14 @@ def node_of(settings: Mapping[str, str]) -> Node:
     host, port = listeners.get(client_listener, (None, None))
     controller_host, controller_port = listeners.get("CONTROLLER", (HOST, None))
     return Node(
-        int(settings["node.id"]),
-        tuple(settings["process.roles"].split(",")),
-        port,
-        controller_port,
-        controller_host if host is None else host,
-        advertised_listeners.get(client_listener, (None, None))[0],
-        login,
-        int(settings[REGISTRY].rpartition(":")[2]) if settings.get(REGISTRY) else None,
+        id=int(settings["node.id"]),
+        roles=tuple(settings["process.roles"].split(",")),
+        port=port,
+        controller_port=controller_port,
+        host=controller_host if host is None else host,
+        advertised=advertised_listeners.get(client_listener, (None, None))[0],
+        login=login,
+        registry_port=int(settings[REGISTRY].rpartition(":")[2]) if settings.get(REGISTRY) else None,
     )
 
 

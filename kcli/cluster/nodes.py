@@ -200,7 +200,13 @@ def node_rows(cluster: LocalCluster) -> list[NodeRow]:
         state = folder.state()
         why = folder.exit_reason() if state.status == CRASHED else None
         row = NodeRow(
-            read_node(folder), state.status, folder.path, state.pid, state.rss_bytes, state.uptime_ms, why=why
+            node=read_node(folder),
+            state=state.status,
+            folder=folder.path,
+            pid=state.pid,
+            rss_bytes=state.rss_bytes,
+            uptime_ms=state.uptime_ms,
+            why=why,
         )
         rows.append(row)
     return rows

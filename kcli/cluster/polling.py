@@ -11,7 +11,8 @@ from kcli.printing import print_message
 
 V = TypeVar("V")
 
-FIRST_POLL_S, LONGEST_POLL_S = 0.005, 0.05
+FIRST_POLL_S = 0.005
+LONGEST_POLL_S = 0.05
 BLOCKED_LOOP = (
     "This wait blocks the running event loop, including any client that runs on it. Call it in a thread instead: "
     "await asyncio.to_thread(cluster.wait_for_group, group)"
@@ -27,7 +28,8 @@ def poll(check: Callable[[], V], problem: str, timeout_s: float, advice: str) ->
 
     advice  for a timeout after an Obstacle
     """
-    deadline, pause_s = time.monotonic() + timeout_s, FIRST_POLL_S
+    deadline = time.monotonic() + timeout_s
+    pause_s = FIRST_POLL_S
     # This is no reason to fail at once: the client may run in another thread or process.
     blocks_loop = _has_running_loop()
     with ProgressLine() as progress:

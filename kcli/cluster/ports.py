@@ -26,7 +26,10 @@ API_VERSIONS = request_frame(RequestHeader(ApiKey.API_VERSIONS, 0, 0, CONTROL_CL
 # DescribeCluster version 0, as above, without the authorized operations.
 DESCRIBE_CLUSTER = request_frame(RequestHeader(ApiKey.DESCRIBE_CLUSTER, 0, 0, CONTROL_CLIENT_ID), bytes(2))
 MAX_RESPONSE_BYTES = 1 << 20
-LISTEN, TIME_WAIT = "0A", "06"  # states in /proc/net/tcp
+# Socket states in /proc/net/tcp.
+LISTEN = "0A"
+TIME_WAIT = "06"
+
 FIRST_FREE_PORT = 10_000
 RANDOM_ATTEMPTS = 100
 MAX_COMMAND_CHARS = 100  # of another program's command line in a message

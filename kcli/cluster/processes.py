@@ -237,7 +237,10 @@ def _info_from_proc(pid: int) -> _ProcessInfo | None:
             system_uptime_s = float(file.read().split()[0])
     except (FileNotFoundError, ProcessLookupError):
         return None
-    state, threads, started, pages = fields[0], fields[17], fields[19], fields[21]
+    state = fields[0]
+    threads = fields[17]
+    started = fields[19]
+    pages = fields[21]
     if state == "Z" and int(threads) > 1:
         state = "R"  # the first thread has ended, and others still hold the files
     uptime_s = system_uptime_s - int(started) / os.sysconf("SC_CLK_TCK")

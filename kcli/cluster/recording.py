@@ -79,7 +79,8 @@ class Recording(Sequence[RecordedRequest]):
     def take(self) -> list[RecordedRequest]:
         """Remove the requests that have been recorded so far, and return them. Missing requests raise no error."""
         self._read()
-        requests, self._requests = self._requests, []
+        requests = self._requests
+        self._requests = []
         return requests
 
     def last(self, count: int) -> list[RecordedRequest]:
@@ -114,7 +115,8 @@ class Recording(Sequence[RecordedRequest]):
         next_segment, position = self._positions.get(node, (0, 0))
         for segment in [segment for segment in segments if segment >= next_segment]:
             if segment > next_segment:
-                self.has_gaps, position = True, 0
+                self.has_gaps = True
+                position = 0
             # The node may have deleted it by now, or be writing its last line.
             with (
                 suppress(FileNotFoundError),
@@ -124,7 +126,8 @@ class Recording(Sequence[RecordedRequest]):
                 lines, newline, _ = file.read().rpartition(b"\n")
                 self._requests += [RecordedRequest(**json.loads(line)) for line in lines.splitlines()]
                 self._positions[node] = segment, position + len(lines) + len(newline)
-                next_segment, position = segment + 1, 0
+                next_segment = segment + 1
+                position = 0
 
     def _complete(self) -> list[RecordedRequest]:
         self._read()

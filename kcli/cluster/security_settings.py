@@ -11,9 +11,12 @@ from typing import NamedTuple
 from kcli.errors import Failure
 from kcli_security import jaas
 
-CLIENTS, PLAIN = "SASL_SSL", "PLAINTEXT"  # names of the listener for clients: secured, and not
+CLIENTS = "SASL_SSL"  # the client listener of a secured cluster
+PLAIN = "PLAINTEXT"  # that of other clusters
 MECHANISM = "SCRAM-SHA-512"
-NODE, ADMIN, USER = "node", "admin", "user"
+NODE = "node"
+ADMIN = "admin"
+USER = "user"
 JAAS = 'org.apache.kafka.common.security.scram.ScramLoginModule required username="{}" password="{}";'
 NODE_JAAS_SETTING = f"listener.name.sasl_ssl.{MECHANISM.lower()}.sasl.jaas.config"
 

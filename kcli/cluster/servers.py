@@ -107,7 +107,8 @@ def next_startup_event(
     tick  called now and then, to show progress
     """
     deadline = time.monotonic() + START_TIMEOUT_S
-    poll, by_pipe = select.poll(), {server.ready: server for server in servers}
+    poll = select.poll()
+    by_pipe = {server.ready: server for server in servers}
     for pipe in by_pipe:
         poll.register(pipe, select.POLLIN)
     while not (readable := poll.poll(POLL_S * 1000)):
@@ -167,7 +168,8 @@ def log_tail(log: str, log_start: int = 0) -> list[str]:
 
 def record_server(process: Process, node: str, roles: str, config: str) -> None:
     """Write the record that `kcli server-stop` reads. Raises Failure."""
-    folder, pid_namespace = _records_folder(), processes.pid_namespace()
+    folder = _records_folder()
+    pid_namespace = processes.pid_namespace()
     with writing(folder):
         os.makedirs(folder, exist_ok=True)
     namespace_number = "".join(filter(str.isdigit, pid_namespace))

@@ -194,11 +194,31 @@ def status_data(rows: Sequence[NodeRow], path: str, bootstrap: str, partition: s
 def endpoints(nodes: Sequence[Broker], *, controllers: bool) -> str:
     """The table of list-endpoints. Like Kafka's, it pads the last column, too. Controllers have no state."""
     width = max((len(node.host) for node in nodes), default=0)
-    lines = [_row("ID", "HOST", "PORT", "RACK", None if controllers else "STATE", "ENDPOINT_TYPE", width)]
+    lines = [
+        _row(
+            id_="ID",
+            host="HOST",
+            port="PORT",
+            rack="RACK",
+            state=None if controllers else "STATE",
+            kind="ENDPOINT_TYPE",
+            width=width,
+        )
+    ]
     for node in nodes:
         state = None if controllers else "fenced" if node.fenced else "unfenced"
         kind = "controller" if controllers else "broker"
-        lines.append(_row(str(node.id), node.host, str(node.port), node.rack or "null", state, kind, width))
+        lines.append(
+            _row(
+                id_=str(node.id),
+                host=node.host,
+                port=str(node.port),
+                rack=node.rack or "null",
+                state=state,
+                kind=kind,
+                width=width,
+            )
+        )
     return "".join(lines)
 
 

@@ -11,7 +11,8 @@ from kcli.cluster.membership import tell_users_of_registry
 from kcli.cluster.nodes import dir_option, read_node, responding_nodes
 from kcli.errors import Failure, Refused
 
-ITERATIONS, SALT_BYTES = 4096, 20
+ITERATIONS = 4096
+SALT_BYTES = 20
 
 
 def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = False) -> str:
@@ -31,7 +32,8 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
         raise Failure(
             "Cannot create a user, because no broker is running.", f"First: kcli cluster up{dir_option(cluster)}"
         )
-    password, salt = secrets.token_urlsafe(18), secrets.token_bytes(SALT_BYTES)
+    password = secrets.token_urlsafe(18)
+    salt = secrets.token_bytes(SALT_BYTES)
     salted_password = hashlib.pbkdf2_hmac("sha512", password.encode(), salt, ITERATIONS)
     credential = NewScram(security_settings.MECHANISM, ITERATIONS, salt, salted_password)
     with connect(brokers) as admin:

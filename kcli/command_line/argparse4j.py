@@ -119,7 +119,9 @@ class ToolGroup(_Argparse4jCommand, jopt_simple.ToolGroup):
         misleading: Mapping[str, str] = {},
         **rest: Any,
     ) -> None:
-        self.from_files, self.abbreviated, self.misleading = from_files, abbreviated, misleading
+        self.from_files = from_files
+        self.abbreviated = abbreviated
+        self.misleading = misleading
         super().__init__(*args, **rest)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:

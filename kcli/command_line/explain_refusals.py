@@ -70,7 +70,8 @@ class RefusalListener:
         questions = []
         for right in missing:
             cluster, settings = self._assigned.get(right, (self.cluster, self._settings))
-            principal, name = sasl.principal(settings) or UNKNOWN_PRINCIPAL, right.name or UNKNOWN_NAME
+            principal = sasl.principal(settings) or UNKNOWN_PRINCIPAL
+            name = right.name or UNKNOWN_NAME
             questions.append((AccessQuestion(principal, EVERY, right.operation, right.kind, name), cluster))
         for question, cluster in questions:
             yield f"  {line(rights.allow_command(question), cluster)}"

@@ -283,7 +283,8 @@ def in_own_words(args: Sequence[str], commands: Container[str]) -> list[str]:
     leading: list[str] = []
     while words[1:] and words[0].partition("=")[0] in LEADING_OPTIONS:
         count = 1 if "=" in words[0] else 2
-        leading, words = [*leading, *words[:count]], words[count:]
+        leading = [*leading, *words[:count]]
+        words = words[count:]
     if not words or "--" in words:
         return [*args]
     if words[0] not in commands and words[0].partition("-")[0] in VERBS and words[0].partition("-")[2] in NOUNS:
@@ -311,7 +312,8 @@ def option_words(command: str, spelled: str) -> list[str] | None:
 def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
     """The words with another beginning, if they begin as this one of LINES does."""
     pattern = line.removesuffix(" $").split()
-    beginning, rest = words[: len(pattern)], words[len(pattern) :]
+    beginning = words[: len(pattern)]
+    rest = words[len(pattern) :]
     if len(beginning) < len(pattern) or _has_name(rest) or (rest and line.endswith("$")):
         return None
     pairs = [*zip(pattern, beginning, strict=True)]

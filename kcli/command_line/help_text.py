@@ -12,7 +12,8 @@ from kcli.text.wrapping import wrap_command, wrap_sentence
 
 PROGRAM_USAGE = "Usage: kcli COMMAND [OPTIONS]"
 INDENT = "  "
-MIN_COLUMNS, MAX_COLUMNS = 50, 110
+MIN_COLUMNS = 50
+MAX_COLUMNS = 110
 # A longer name of an option gets a line of its own, above its description.
 MAX_NAME_WIDTH = 26
 # These stand for all options of the connection in the short help.
@@ -64,7 +65,8 @@ def command_help(ctx: click.Context, *, complete: bool) -> str:
 
     If the short help is longer than the terminal, its examples come last, where they stay on the screen.
     """
-    page, columns = help_page(ctx), help_columns()
+    page = help_page(ctx)
+    columns = help_columns()
     first_paragraph, *details = (wrap_sentence(paragraph, columns) for paragraph in page.paragraphs)
     commands = [(name, summary(command)) for name, command in page.subcommands.items()]
     examples = _section("Examples", _example_lines(page.examples, columns))

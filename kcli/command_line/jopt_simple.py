@@ -28,7 +28,8 @@ if TYPE_CHECKING:
 
 PAIR_ADVICE = "Pass client configs with --command-property."
 # The metavars of options that take a path.
-FILE, FOLDER = "FILE", "DIR"
+FILE = "FILE"
+FOLDER = "DIR"
 # The metavar of options that take one or more pairs: --command-property acks=1 linger.ms=10
 PAIR = "KEY=VALUE"
 # The key in click's context for the value of --context.
@@ -36,7 +37,8 @@ CONTEXT = "kcli.context"
 # The same for the seconds of --wait.
 WAIT = "kcli.wait"
 # The keys for whether --dry-run and --yes were given.
-DRY_RUN, YES = "kcli.dry_run", "kcli.yes"
+DRY_RUN = "kcli.dry_run"
+YES = "kcli.yes"
 # The key for whether the line has a short form.
 SHORT_FORM = "kcli.short_form"
 EXPLAIN_HELP = "If authorization fails, print the commands that add the missing ACLs."
@@ -158,7 +160,8 @@ def _integer(bits: int) -> Callable[[str | int], int]:
     return number
 
 
-INT, LONG = _integer(32), _integer(64)
+INT = _integer(32)
+LONG = _integer(64)
 
 
 class KafkaCommand(click.Command):
@@ -300,7 +303,9 @@ class KafkaCommand(click.Command):
         """Rewrite `args` in click's unambiguous form: `--name=value`, `--flag`, then the plain words."""
         options = [param for param in self.get_params(ctx) if isinstance(param, click.Option)]
         by_spelling = {spelled: option for option in options for spelled in _spellings(option)}
-        normalized, words, rest = list[str](), list[str](), list(args)
+        normalized = list[str]()
+        words = list[str]()
+        rest = list(args)
         # The option whose value comes before a plain word.
         previous: click.Option | None = None
         while rest:
@@ -491,7 +496,8 @@ def long_name(option: click.Option) -> str:
 
 def take_value(option: click.Option, token: str, rest: list[str], given: Given) -> str:
     """Take the option's value from `token` or from the front of `rest`; return both in click's form."""
-    name, (_, equals, value) = long_name(option), token.partition("=")
+    name = long_name(option)
+    (_, equals, value) = token.partition("=")
     if option.is_flag or option.count:
         _refuse_negated_yes(token)
         given.add(name, "")

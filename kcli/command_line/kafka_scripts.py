@@ -157,7 +157,8 @@ def running(args: Sequence[str]) -> Iterator[None]:
 
 def current_command() -> list[str]:
     """The command of kcli that the script of this call runs, and its arguments."""
-    name, args = command_name(_script_line[0]), _script_line[1:]
+    name = command_name(_script_line[0])
+    args = _script_line[1:]
     if name == "run-class":
         with suppress(Usage):
             return command_of_class(args)
@@ -171,7 +172,8 @@ def command_name(typed: str) -> str:
 
 def command_of_class(words: Sequence[str]) -> list[str]:
     """The command line of kcli for the arguments of kafka-run-class.sh. Raises Usage: there is none."""
-    rest, daemon = list(words), list[str]()
+    rest = list(words)
+    daemon = list[str]()
     while rest and rest[0] in ("-daemon", "-name", "-loggc"):
         option = rest.pop(0)
         if option == "-daemon":

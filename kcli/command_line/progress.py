@@ -42,7 +42,8 @@ class ProgressLine:
 
     def describe(self, text: str) -> None:
         """Set what the command waits for. The next `tick` shows it."""
-        self._waiting_text, self._due_s = text, 0.0
+        self._waiting_text = text
+        self._due_s = 0.0
 
     def tick(self) -> None:
         """Show what the command waits for, with one more dot if that is due."""

@@ -105,7 +105,8 @@ class CommandGuard:
 @contextmanager
 def guarding(call: click.Context) -> Iterator[None]:
     """Guard the command line that runs in this block."""
-    former, guard.current = guard.current, CommandGuard(call)
+    former = guard.current
+    guard.current = CommandGuard(call)
     try:
         yield
     finally:

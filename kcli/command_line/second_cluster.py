@@ -42,7 +42,8 @@ class NamedCluster(NamedTuple):
                 failure.advice = "Check its address, and whether it is running."
             if failure.command:
                 command = shell_commands.line(failure.command, suggestions.printable_options(self.options))
-                failure.advice, failure.command = " ".join(filter(None, (failure.advice, command))), ()
+                failure.advice = " ".join(filter(None, (failure.advice, command)))
+                failure.command = ()
             raise
         finally:
             if tracer is not None:

@@ -15,7 +15,8 @@ from kcli.text import quantities, spelling
 # As in kcat: -p0 -o-5 -K:
 ATTACHED_VALUE = re.compile(r"(-[A-Za-z])([^A-Za-z=].*)")
 # Other programs choose the format of their output with these options.
-FORMAT_OPTIONS, FORMATS = ("-o", "--format"), ("json", "yaml")
+FORMAT_OPTIONS = ("-o", "--format")
+FORMATS = ("json", "yaml")
 
 
 def command_name(ctx: click.Context) -> str:
@@ -36,7 +37,9 @@ def long_form(
     """
     spelled, equals, value = token.partition("=")
     if attached := ATTACHED_VALUE.fullmatch(token):
-        spelled, equals, value = attached[1], "=", attached[2]
+        spelled = attached[1]
+        equals = "="
+        value = attached[2]
     output = by_spelling.get("--output")
     if token == conventions.JSON and prints_json(output):
         return ["--output=json"]
@@ -113,7 +116,8 @@ def named_words(ctx: click.Context, words: Sequence[str], typed: Container[str])
     tokens = []
     if action is None:
         if words[0] in flags:
-            tokens, words = [f"--{words[0]}"], words[1:]
+            tokens = [f"--{words[0]}"]
+            words = words[1:]
         elif _is_name_without_action(ctx, words, actions):
             tokens = [f"--{guesses.DEFAULT_ACTIONS[command]}"]
         elif flags[1:] or actions[len(flags) :]:

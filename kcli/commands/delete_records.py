@@ -168,7 +168,10 @@ def _offsets_in_topic(admin: Admin, typed: OffsetOptions) -> dict[TopicPartition
     """The offsets that the options name for the partitions of a topic. Raises Failure."""
     from kcli.records.ranges.options import parse_time
 
-    name, before, before_offset, partition = typed.topic, typed.before, typed.before_offset, typed.partition
+    name = typed.topic
+    before = typed.before
+    before_offset = typed.before_offset
+    partition = typed.partition
     assert name is not None
     if before_offset is not None and before_offset < 0:
         raise Setup(f"--before-offset {before_offset} is not an offset", "To delete all records: --before latest")

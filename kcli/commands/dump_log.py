@@ -29,7 +29,8 @@ PURPOSE = (
     "This tool helps to parse a log file and dump its contents to the console, useful for debugging a seemingly "
     "corrupt log segment."
 )
-ALL_BYTES, MAX_MESSAGE_BYTES = 2**31 - 1, 5 << 20
+ALL_BYTES = 2**31 - 1
+MAX_MESSAGE_BYTES = 5 << 20
 TEXT = (content_formats.STRING, content_formats.STRING)
 BOOTSTRAP = "bootstrap.checkpoint"
 CHECKPOINT = re.compile(r"(\d{20})-(\d{10})\.checkpoint")
@@ -185,14 +186,16 @@ def _dump(path: str, request: DumpRequest, findings: IndexFindings, add_line: Ad
 
 
 def _dump_log(path: str, request: DumpRequest, findings: IndexFindings, add_line: AddLine) -> None:
-    name, text_options = os.path.basename(path), _text_options(request)
+    name = os.path.basename(path)
+    text_options = _text_options(request)
     limit = _number("max-bytes", request.max_bytes, ALL_BYTES)
     add_line(_range_of_name(path), {})
     with open_file(path) as file:
         if limit < 0:
             description = f"FileRecords(size={file.size}, file={path}, start=0, end={ALL_BYTES})"
             raise Setup(f"Invalid size: {limit} in read from {description}")
-        end, position = min(file.size, limit), 0
+        end = min(file.size, limit)
+        position = 0
         text = segment_text.SegmentText(path, text_options, _write)
         try:
             for batch in read_batches(file.read, end, path):

@@ -123,10 +123,12 @@ def _number_option(name: str, unit: str, meaning: str) -> Callable[[Callable[...
 def command(connection: Connection, producer_acks: str, request: LatencyRequest, limits: Limits) -> Report:
     """Measure end-to-end latency by producing and consuming one record at a time."""
     _check_numbers(request)
-    topic, num_records = request.topic, limits.record_count(request.num_records)
+    topic = request.topic
+    num_records = limits.record_count(request.num_records)
     settings = dict(connection.settings) | {"acks": producer_acks, "linger.ms": "0", "fetch.max.wait.ms": "0"}
     settings["auto.offset.reset"] = "latest"
-    producer, fetch = ProducerSettings.of(settings), FetchSettings.of(settings)
+    producer = ProducerSettings.of(settings)
+    fetch = FetchSettings.of(settings)
     shape = RecordShape(
         request.record_size,
         request.record_key_size,
@@ -164,7 +166,8 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
 
 
 def _report(run: LatencyResult, request: LatencyRequest, limits: Limits, connection: Connection) -> Report:
-    requested, records = request.num_records, run.latencies.records
+    requested = request.num_records
+    records = run.latencies.records
     failures = list[str]()
     if isinstance(run.stopped, Failure):
         failures.append(suggestions.failure_text(run.stopped))

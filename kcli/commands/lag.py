@@ -41,7 +41,8 @@ EXAMPLES = """
 EXCEEDED = 2
 INTERVAL_S = 1.0
 # The rates of --watch are those over this window, from samples that are at least this far apart.
-RATE_WINDOW_MS, SAMPLE_MS = 20_000, 1_000
+RATE_WINDOW_MS = 20_000
+SAMPLE_MS = 1_000
 CLEAR = "\x1b[H\x1b[2J"
 
 

@@ -33,7 +33,8 @@ EXAMPLES = """
     kcli monitor --host 0.0.0.0 --password-file monitor.password --tls-certificate tls.crt --tls-key tls.key
 """
 PORT = 8642
-ONCE_INTERVAL_S, DEFAULT_INTERVAL_S = 1.0, 10.0
+ONCE_INTERVAL_S = 1.0
+DEFAULT_INTERVAL_S = 10.0
 SERVER_OPTIONS = (
     "port",
     "host",

@@ -43,7 +43,9 @@ from kcli.printing import print_message, print_result
 from kcli.report import Report
 
 CLIENT_ID = "perf-producer-client"
-RECORD_BYTES, UNLIMITED, INTERVAL_MS = 1000, "-1", 5000
+RECORD_BYTES = 1000
+UNLIMITED = "-1"
+INTERVAL_MS = 5000
 MAX_PRODUCERS = 64
 EXAMPLES = """
     kcli producer-perf-test --num-records 5000000
@@ -306,7 +308,8 @@ def _connection(request: ProducerPerfRequest) -> Connection:
 
 def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[ProducerLoad]:
     """The records for each producer. Raises Failure."""
-    total, producers = request.records, request.producers
+    total = request.records
+    producers = request.producers
     make_payloads = _payloads(request, wide=settings.codec != 0)
     topics = [name for name in (part.strip() for part in request.topics.split(",")) if name]
     if not topics:
@@ -315,23 +318,24 @@ def _loads(request: ProducerPerfRequest, settings: ProducerSettings) -> list[Pro
     headers = record_options.make_headers(request)
     transaction_ms = request.transaction_duration_ms or TRANSACTION_MS
     parts = zip(split_evenly(total, producers), split_evenly(request.warmup_records, producers), strict=True)
-    loads, start = list[ProducerLoad](), 0
+    loads = list[ProducerLoad]()
+    start = 0
     for number, (records, warmup) in enumerate(parts):
         name = settings.transactional_id
         if name is not None and producers > 1:  # of two with one id, one shuts out the other
             name = f"{name}-{number}"
         loads.append(
             ProducerLoad(
-                topics,
-                records,
-                make_payloads(number, records, start),
-                throughput,
-                warmup,
-                request.reporting_interval,
-                headers,
-                name,
-                transaction_ms,
-                request.limits.duration_ms,
+                topics=topics,
+                records=records,
+                payloads=make_payloads(number, records, start),
+                throughput=throughput,
+                warmup=warmup,
+                interval_ms=request.reporting_interval,
+                headers=headers,
+                transactional_id=name,
+                transaction_ms=transaction_ms,
+                duration_ms=request.limits.duration_ms,
             )
         )
         start += records if total < ENDLESS else NUMBERS_APART
@@ -350,9 +354,11 @@ def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int
 
     With several producers, each has its own seed for keys and lines, and all write the same letters.
     """
-    seed, key_range = request.random_seed or 0, request.record_key_range or 0
+    seed = request.random_seed or 0
+    key_range = request.record_key_range or 0
     random_range = key_range if request.key_distribution == RANDOM else 0
-    pieces, size = _pieces(request), request.record_size or RECORD_BYTES
+    pieces = _pieces(request)
+    size = request.record_size or RECORD_BYTES
     letters: Payloads | None = None
     if not _has_payloads(request):
         is_seeded = request.random_seed is not None or key_range or size * request.records <= FEW_BYTES
@@ -432,9 +438,13 @@ def _report(
 
 def _check_limits(run: ProducerResult, request: ProducerPerfRequest) -> list[CheckedLimit]:
     """The limits are about the records after the warm-up. At a given rate, latencies count from when these were due."""
-    stats, elapsed_ms, from_due = run.stats, run.elapsed_ms, run.latencies_from_due
+    stats = run.stats
+    elapsed_ms = run.elapsed_ms
+    from_due = run.latencies_from_due
     if request.warmup_records:
         if run.steady is None:
             return request.limits.check(Latencies(), 0, 0, 0.0)
-        stats, elapsed_ms, from_due = run.steady, run.steady_elapsed_ms, from_due and run.steady_from_due
+        stats = run.steady
+        elapsed_ms = run.steady_elapsed_ms
+        from_due = from_due and run.steady_from_due
     return request.limits.check(from_due or stats.latencies, stats.latencies.records, stats.bytes, elapsed_ms)

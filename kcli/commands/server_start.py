@@ -113,7 +113,8 @@ def _wait_for_start(starting: StartingServer, address: str) -> str:
 
     Raises Failure if the server has ended.
     """
-    progress, process = ProgressLine(), f"process {starting.process.pid}"
+    progress = ProgressLine()
+    process = f"process {starting.process.pid}"
     progress.describe("Starting the server ")
     try:
         event = servers.next_startup_event([starting], progress.tick)

@@ -23,7 +23,8 @@ from kcli.perf.perf_consumers import ConsumerOptions
 from kcli.printing import print_message, print_result
 from kcli.report import Report
 
-CLIENT_ID, GROUP = "perf-share-consumer-client", "perf-share-consumer"
+CLIENT_ID = "perf-share-consumer-client"
+GROUP = "perf-share-consumer"
 MAX_CONSUMERS = 100
 EXAMPLES = """
     kcli configs --alter --group perf-share-consumer --add-config share.auto.offset.reset=earliest   # before the first
@@ -91,12 +92,12 @@ def command(request: SharePerfRequest) -> Report:
             print_result(f"{times}, {row} for share consumer {index + 1}")
 
     task = share_consumer_run.ShareConsumerTask(
-        request.topic,
-        records,
-        request.shared.timeout,
-        request.shared.reporting_interval,
-        0 if records <= 0 else request.threads,
-        request.shared.limits.duration_ms,
+        topic=request.topic,
+        records=records,
+        timeout_ms=request.shared.timeout,
+        interval_ms=request.shared.reporting_interval,
+        consumers=0 if records <= 0 else request.threads,
+        duration_ms=request.shared.limits.duration_ms,
     )
     with stop_on_signals():
         run = share_consumer_run.ShareConsumerRun(
@@ -133,7 +134,8 @@ def _report(
     connection: Connection,
 ) -> Report:
     records, size = (sum(getattr(consumer, name) for consumer in run.consumers) for name in ("records", "bytes"))
-    text, times = "", perf_consumers.start_and_end(run.elapsed_ms, request.shared.date_format)
+    text = ""
+    times = perf_consumers.start_and_end(run.elapsed_ms, request.shared.date_format)
     if request.show_consumer_stats:
         for number, consumer in enumerate(run.consumers, 1):
             row = f"{times}, {render.shared(consumer.bytes, consumer.records, run.elapsed_ms)}"

@@ -85,7 +85,8 @@ def format_(
     from kcli.server_files import features
     from kcli.server_files import storage as files
 
-    node, cluster_id = files.read_node(config), cluster_id.strip()  # a file from Windows has carriage returns
+    node = files.read_node(config)
+    cluster_id = cluster_id.strip()  # a file from Windows has carriage returns
     requested_levels = plan.parse_feature_levels(feature)
     plan.check_quorum(
         is_controller=node.is_controller,

@@ -26,7 +26,8 @@ EXAMPLES = """
     kcli tools list
     kcli tools uninstall ~/bin
 """
-PROGRAM, SUFFIX = "kcli", ".sh"
+PROGRAM = "kcli"
+SUFFIX = ".sh"
 BACKUP_SUFFIX = ".before-kcli"  # of files that --force has renamed
 MARK = b"made by 'kcli tools install'"
 SCRIPT = """#!/bin/sh
@@ -82,7 +83,8 @@ def install(directory: str, force: bool, no_suffix: bool) -> Report:
 
     Even --force keeps the Kafka scripts that need a JVM, and kafka-run-class.sh, which they call.
     """
-    directory, program = _absolute(directory), _program()
+    directory = _absolute(directory)
+    program = _program()
     names = sorted(name.removesuffix(SUFFIX) if no_suffix else name for name in FILES)
     existing = _other_files(directory, names)
     if existing and not force:
@@ -121,7 +123,8 @@ def uninstall(directory: str) -> Report:
     """Remove the commands from a directory, and restore the files that --force had renamed."""
     directory = _absolute(directory)
     names = dict.fromkeys(name for script in FILES for name in (script, script.removesuffix(SUFFIX)))
-    removed, restored = [], []
+    removed = []
+    restored = []
     try:
         os.listdir(directory)
         for name in names:

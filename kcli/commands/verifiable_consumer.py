@@ -28,7 +28,10 @@ from kcli.perf.verifiable import VerifiableRun, now_ms
 from kcli_protocol.records.batch import Record
 
 COMMIT_MS = 60_000  # default.api.timeout.ms
-CLOSE_MS, LEAST_CLOSE_MS = 30_000, 1_000  # a member that does not leave holds its partitions until its session ends
+# A member that does not leave holds its partitions until its session ends.
+CLOSE_MS = 30_000
+LEAST_CLOSE_MS = 1_000
+
 EXAMPLES = """
     kcli verifiable-consumer --topic numbers --group-id check --max-messages 1000
     kcli verifiable-consumer --topic numbers --group-id check --verbose > read.json      # until Ctrl-C
@@ -179,7 +182,8 @@ class _GroupRun(VerifiableRun, GroupListener):
 
     def _report(self, polled: Sequence[tuple[TopicPartition, Record]]) -> dict[TopicPartition, int]:
         """Report the records of one poll; return the offsets after them."""
-        lines, ranges = list[bytes](), dict[TopicPartition, tuple[int, int, int]]()
+        lines = list[bytes]()
+        ranges = dict[TopicPartition, tuple[int, int, int]]()
         for key, rows in groupby(sorted(polled, key=lambda row: row[0]), key=lambda row: row[0]):
             records = [record for _, record in rows]
             if self._max_records >= 0:

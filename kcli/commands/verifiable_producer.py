@@ -154,7 +154,9 @@ class _ProducerRun:
                 code = stopped.exit_code
 
     def _send(self, producer: Producer, network: Network) -> None:
-        pace, start_ms, start_time_ms = Pace(self._throughput), network.now_ms(), now_ms()
+        pace = Pace(self._throughput)
+        start_ms = network.now_ms()
+        start_time_ms = now_ms()
         for number in count() if self._max_records < 0 else range(self._max_records):
             while pace.limited and number >= pace.due(elapsed := network.now_ms() - start_ms):
                 producer.poll(pace.next_ms(elapsed, number) - elapsed)
@@ -174,7 +176,16 @@ class _ProducerRun:
         try:
             producer.send(self._topic, key, value, timestamp_ms=timestamp_ms)
         except Refused as refused:
-            self._write_lines(render.not_sent(now_ms(), self._topic, key, value, refused.code, refused.message))
+            self._write_lines(
+                render.not_sent(
+                    timestamp_ms=now_ms(),
+                    topic=self._topic,
+                    key=key,
+                    value=value,
+                    error=refused.code,
+                    why=refused.message,
+                )
+            )
             if self._sent + 1 >= self._max_records:
                 self._sent += 1
                 raise

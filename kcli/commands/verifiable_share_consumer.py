@@ -23,7 +23,8 @@ from kcli.errors import Failure, Refused, Usage
 from kcli.perf import render_verifiable as render
 from kcli.perf.verifiable import VerifiableRun, now_ms
 
-POLL_MS, ACKNOWLEDGE_MS = 5_000.0, 60_000.0
+POLL_MS = 5_000.0
+ACKNOWLEDGE_MS = 60_000.0
 AUTO, SYNC, ASYNC = MODES = ("auto", "sync", "async")
 RESETS = ("earliest", "latest")
 TYPES = {"ACCEPT": ACCEPT, "REJECT": REJECT, "RENEW": RENEW, "RELEASE": RELEASE}  # in the order of Kafka's output
@@ -157,7 +158,8 @@ class _ShareRun(VerifiableRun):
         while not 0 <= self._max_records <= self._acknowledged:
             stop.check()
             _accept(reader, delivered)
-            renewed, self._renewed = self._renewed, []
+            renewed = self._renewed
+            self._renewed = []
             if delivered := renewed or reader.poll(POLL_MS):
                 self._report(delivered)
             self.write_lines(stop, reader.keep_membership)

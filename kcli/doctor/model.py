@@ -14,12 +14,17 @@ from kcli.client.model.transactions import BlockingTransaction, HangingTransacti
 from kcli.groups.plan.stuck import StuckPartition
 from kcli.reassignments.model import Policy, Release
 
-CRITICAL, WARNING, NOTE = "critical", "warning", "note"
+CRITICAL = "critical"
+WARNING = "warning"
+NOTE = "note"
 SEVERITIES = (CRITICAL, WARNING, NOTE)  # the most serious first
 
 # Kinds of connection problems: the host name does not resolve here, nothing answers, TLS or the login fails, or the
 # answer does not arrive in time.
-NO_NAME, NO_ANSWER, NO_LOGIN, TOO_SLOW = "no name", "no answer", "no login", "too slow"
+NO_NAME = "no name"
+NO_ANSWER = "no answer"
+NO_LOGIN = "no login"
+TOO_SLOW = "too slow"
 
 
 class ByteSize(int):

@@ -42,7 +42,10 @@ NO_CONTROLLER_ERRORS = (
     ErrorCode.REQUEST_TIMED_OUT,
     ErrorCode.BROKER_NOT_AVAILABLE,
 )
-QUORUM_RETRIES, QUORUM_RETRY_S = 3, 1.0  # after an election; controllers fetch twice a second
+# After an election; controllers fetch twice a second.
+QUORUM_RETRIES = 3
+QUORUM_RETRY_S = 1.0
+
 Failed = dict[FailedItem, Refused]
 Update = Callable[[Snapshot], Snapshot]  # adds what a query has read
 Query = Callable[[Admin, Snapshot, Failed], Update]
@@ -220,7 +223,8 @@ def dead_letter_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Upda
     topics = _values(admin, "topic", sorted({*topic_of.values()}), dead_letters.TOPIC_SETTINGS)
     setups = []
     for group, name in topic_of.items():
-        setup, answer = DeadLetterSetup(group, name, groups[group].get(dead_letters.COPIES) == "true"), topics[name]
+        setup = DeadLetterSetup(group, name, groups[group].get(dead_letters.COPIES) == "true")
+        answer = topics[name]
         if not isinstance(answer, Refused):
             setups.append(setup._replace(topic_settings=answer))
         elif answer.code in (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION):

@@ -15,7 +15,8 @@ from typing import Any
 from kcli.errors import Setup, few_of
 from kcli.text import spelling
 
-MAX_SHOWN_ERRORS, MAX_ERRORS = 10, 100  # shown; searched for, since there may be millions
+MAX_SHOWN_ERRORS = 10
+MAX_ERRORS = 100  # the search stops there, since there may be millions
 MAX_ERROR_LENGTH = 300  # characters; a message may quote the whole document
 MAX_YAML_BYTES = 1 << 20
 MAX_BYTES = 128 << 20  # a plan for a million partitions has 100 MB
@@ -186,7 +187,8 @@ def _advice(error: ValueError, named: str) -> str | None:
     """The most likely mistake, among the common ones."""
     if not isinstance(error, json.JSONDecodeError):
         return None
-    document, at = error.doc, error.pos
+    document = error.doc
+    at = error.pos
     for heading in HEADINGS:
         match = re.search(rf"^{heading}\s*^(?={{)", document, re.MULTILINE)
         if match:

@@ -23,7 +23,8 @@ def apply_values(text: str, new_values: Mapping[str, Any], path: str) -> str:
 
     from kcli.files import yaml_values
 
-    pieces, position = list[str](), 0
+    pieces = list[str]()
+    position = 0
     # Of lines that are inserted at the same place, those of the inner mapping come first.
     for edit in sorted(_edits(text, yaml_values.compose_nodes(text), new_values), key=lambda edit: edit[:2]):
         pieces += [text[position : edit.begin], edit.text]
@@ -53,7 +54,8 @@ def _edits(text: str, mapping: Any, new_values: Mapping[str, Any]) -> Iterator[_
         if name not in new_values:
             yield _removal(text, mapping, key, node, new_values)
             continue
-        value, new_value = yaml_values.value_of(node), new_values[name]
+        value = yaml_values.value_of(node)
+        new_value = new_values[name]
         if value == {} and new_value and key.start_mark.column == 0 and not mapping.flow_style:
             yield _Edit(key.start_mark.index, _end(node), _line_end(text).join(_section_lines(name, new_value)))
         elif isinstance(node, yaml.MappingNode) and isinstance(new_value, Mapping):
@@ -79,7 +81,8 @@ def _list_edits(text: str, key: Any, node: Any, value: Sequence[Any], new_value:
     for item, item_node in zip(value, node.value, strict=True):
         if item not in staying:
             yield _Edit(text.rfind("\n", 0, item_node.start_mark.index) + 1, _next_line(text, _end(item_node)), "")
-    column, line_end = node.start_mark.column, _line_end(text)
+    column = node.start_mark.column
+    line_end = _line_end(text)
     if items := "".join(f"{' ' * column}- {flow_text(item)}{line_end}" for item in new_value[len(staying) :]):
         yield _new_lines(text, _end(node), items)
 
@@ -101,8 +104,10 @@ def _addition(text: str, mapping: Any, new: Mapping[str, Any]) -> _Edit:
         begin = len(text[:position].rstrip())
         pairs = ", ".join(f"{flow_text(name)}: {flow_text(value)}" for name, value in new.items())
         return _Edit(begin, begin, f", {pairs}" if mapping.value else pairs)
-    first_key, last_item = mapping.value[0][0], mapping.value[-1]
-    column, line_end = first_key.start_mark.column, _line_end(text)
+    first_key = mapping.value[0][0]
+    last_item = mapping.value[-1]
+    column = first_key.start_mark.column
+    line_end = _line_end(text)
     if column == 0:  # at the top level the last item is usually long: insert the new ones before it
         position = text.rfind("\n", 0, last_item[0].start_mark.index) + 1
         lines = (line for name, value in new.items() for line in _section_lines(name, value))

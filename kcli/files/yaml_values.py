@@ -10,7 +10,9 @@ from typing import Any, NamedTuple
 
 import yaml
 
-MAX_VALUES, MAX_CHARACTERS, MAX_DEPTH = 1_000_000, 64 << 20, 50
+MAX_VALUES = 1_000_000
+MAX_CHARACTERS = 64 << 20
+MAX_DEPTH = 50
 MERGE = "tag:yaml.org,2002:merge"
 TIMESTAMP = "tag:yaml.org,2002:timestamp"
 

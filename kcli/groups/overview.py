@@ -24,7 +24,9 @@ from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
 
-OFFSETS, MEMBERS, STATE = "offsets", "members", "state"
+OFFSETS = "offsets"
+MEMBERS = "members"
+STATE = "state"
 
 
 def is_shown(request: GroupsRequest) -> bool:

@@ -17,7 +17,8 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 MAX_PLACES = 50  # that are examined; each request returns at least a batch for each
 # Large records come one in a response. So many rounds of requests read those before a place, and so many all.
-ROUNDS_BEFORE, ROUNDS = 3, 8
+ROUNDS_BEFORE = 3
+ROUNDS = 8
 
 
 def stuck_partitions(
@@ -110,21 +111,23 @@ def _outlines(partition: TopicPartition, data: bytes | Refused, offsets: range) 
     """The records with these offsets in the batches of a response, and the offset after those. Raises Failure."""
     if isinstance(data, Refused):
         raise data
-    outlines, end = list[RecordOutline](), offsets.start
+    outlines = list[RecordOutline]()
+    end = offsets.start
     for head, batch_data in split_batches(memoryview(data)):
         if head.base_offset >= offsets.stop:
             return outlines, offsets.stop
-        batch, end = FetchedBatch(*partition, head, batch_data, offsets.start), head.next_offset
+        batch = FetchedBatch(*partition, head, batch_data, offsets.start)
+        end = head.next_offset
         batch.end = min(end, offsets.stop)
         batch.verify()
         outlines += (
             RecordOutline(
-                record.offset,
-                record.timestamp,
-                len(record.key or b"") + len(record.value or b""),
-                _form(record.key, record.headers, KEY),
-                _form(record.value, record.headers, VALUE),
-                head.is_transactional,
+                offset=record.offset,
+                timestamp_ms=record.timestamp,
+                size=len(record.key or b"") + len(record.value or b""),
+                key=_form(record.key, record.headers, KEY),
+                value=_form(record.value, record.headers, VALUE),
+                is_transactional=head.is_transactional,
             )
             for record in (() if head.is_control else batch.records())
         )

@@ -93,7 +93,10 @@ class _Consumption:
     """Compares a group's offsets with the ends that its partitions had when they were first seen."""
 
     def __init__(self, cluster: LocalCluster, admin: Admin, group: str, topics: Collection[str]) -> None:
-        self._cluster, self._admin, self._group, self._topics = cluster, admin, group, frozenset(topics)
+        self._cluster = cluster
+        self._admin = admin
+        self._group = group
+        self._topics = frozenset(topics)
         self._ends: dict[TopicPartition, int] = {}
         # Members of a share group finish records in any order. These are the ranges after the group's start offsets.
         self._finished: dict[TopicPartition, list[tuple[int, int]]] = {}

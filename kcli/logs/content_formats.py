@@ -37,7 +37,8 @@ def content_text(decoded: Any) -> str:
 
 def format_by_classes(key: str, value: str) -> ContentFormat:
     """The format for Kafka's Decoder classes. Raises Failure: there is no such class."""
-    value_decoder, key_decoder = _decoder(value), _decoder(key)
+    value_decoder = _decoder(value)
+    key_decoder = _decoder(key)
 
     def decode(record: DumpedRecord) -> Decoded:
         return (

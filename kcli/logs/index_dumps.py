@@ -16,7 +16,8 @@ from kcli.logs.open_files import OpenFile, open_file, read_file
 from kcli.text import java
 from kcli_protocol.records.batch import MAGIC
 
-LOG, INDEX = ".log", ".index"
+LOG = ".log"
+INDEX = ".index"
 NO_TIMESTAMP = NO_OFFSET = -1
 IN_MEMORY = "A running kcli server keeps the active segment's indexes in memory, and writes them when it stops."
 MAX_INT = 2**31 - 1
@@ -116,7 +117,8 @@ def dump_time_index(path: str, base: int, mode: DumpMode, add_line: AddLine, fin
             _check_times(full_path, data, entries, base)
             add_line(f"{path} passed sanity check.", {})
             return
-        previous_time, search = NO_TIMESTAMP, _BatchSearch(log)
+        previous_time = NO_TIMESTAMP
+        search = _BatchSearch(log)
         for time_ms, offset in indexes.used_entries(entries, base):
             batch = search.reaching(offset, indexes.position_before(offsets, offset))
             if batch is None or batch.last_offset != offset:
@@ -139,7 +141,10 @@ class _BatchSearch:
 
     def __init__(self, log: OpenFile) -> None:
         self._log = log
-        self._start, self._end, self._offset = 0, 0, -1  # all batches between the two positions end before the offset
+        # All batches between the two positions end before the offset.
+        self._start = 0
+        self._end = 0
+        self._offset = -1
 
     def reaching(self, offset: int, position: int) -> SegmentBatch | None:
         """The first batch from `position` on that reaches `offset`. Raises DamagedFile, UnreadableBatch."""
@@ -285,9 +290,11 @@ def _check_offsets(path: str, data: bytes, last: int, base: int) -> None:
 
 
 def _check_times(path: str, data: bytes, entries: list[indexes.TimeEntry], base: int) -> None:
-    message, prefix = None, f"Corrupt time index found, time index file ({path}) has non-zero size but the last"
+    message = None
+    prefix = f"Corrupt time index found, time index file ({path}) has non-zero size but the last"
     if entries and entries[-1].timestamp_ms < entries[0].timestamp_ms:
-        first, last = entries[0].timestamp_ms, entries[-1].timestamp_ms
+        first = entries[0].timestamp_ms
+        last = entries[-1].timestamp_ms
         message = f"{prefix} timestamp is {last} which is less than the first timestamp {first}"
     elif entries and entries[-1].offset < base:
         message = f"{prefix} offset is {entries[-1].offset} which is less than the first offset {base}"

@@ -26,7 +26,8 @@ from kcli.reassignments.batches import ApplyOptions
 from kcli.report import Report
 
 # How long and how often a plan is made again while the controller knows more than the brokers.
-OUTDATED_S, RETRY_S = 5.0, 0.2
+OUTDATED_S = 5.0
+RETRY_S = 0.2
 BROKERS_MECHANISM = "sasl.mechanism.inter.broker.protocol"
 
 
@@ -115,7 +116,8 @@ def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode
 
 def carry_out(target: Target, job: Job, mode: Mode) -> Report:
     """Show a plan, ask, and carry it out. Raises Failure: the user does not agree."""
-    plan, text = job.plan, render.plan_text(job.plan, target.description)
+    plan = job.plan
+    text = render.plan_text(job.plan, target.description)
     data = render.plan_data(job.task.what, target.cluster_id, plan)
     if plan.refusals:
         return Report(text, data | render.result_data("refused"), render.refused(plan))

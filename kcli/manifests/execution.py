@@ -88,14 +88,19 @@ class _BatchValues(ClusterResources[Field, str | None]):
 
 class Execution:
     def __init__(self, admin: Admin, plan: Plan, recorder: Recorder, options: ApplyOptions) -> None:
-        self._admin, self._plan, self._recorder, self._options = admin, plan, recorder, options
+        self._admin = admin
+        self._plan = plan
+        self._recorder = recorder
+        self._options = options
         self._made = list[Change]()
         self._is_unknown = False
         self._stop_requests = StopRequests()
 
     def run(self, credentials: Credentials, expected: Edits) -> Result:
         """Carry out the plan. `expected` has to be in the cluster at the end, besides the results of its changes."""
-        failures, exit_code, outcome = tuple[str, ...](), SUCCESS, journal.STOPPED
+        failures = tuple[str, ...]()
+        exit_code = SUCCESS
+        outcome = journal.STOPPED
         try:
             with self._stop_requests:
                 self._continue_earlier_run()
@@ -107,9 +112,11 @@ class Execution:
                     self._wait_for(diff.outcome(self._plan.changes, expected), FINAL_VISIBLE_S)
             outcome = journal.DONE
         except Stopped as stopped:
-            failures, exit_code = ("Interrupted.",), stopped.exit_code
+            failures = ("Interrupted.",)
+            exit_code = stopped.exit_code
         except Failure as failure:
-            failures, exit_code = failure.lines, FAILED
+            failures = failure.lines
+            exit_code = FAILED
         finally:
             self._recorder.finish(journal.RUNNING if self._is_unknown else outcome)
         return Result(tuple(self._made), failures, exit_code, self._recorder.entry)
@@ -193,11 +200,13 @@ def _failure(heading: str, lines: Sequence[str]) -> Failure:
 def _batches(changes: Sequence[Change]) -> Iterator[list[Change]]:
     """Replicas move in one reassignment, which has batches of its own."""
     for step, of_step in groupby(changes, key=lambda change: change.step):
-        batch, size = list[Change](), 0
+        batch = list[Change]()
+        size = 0
         for change in of_step:
             if size >= BATCH_FIELDS and step not in replicas.STEPS:
                 yield batch
-                batch, size = [], 0
+                batch = []
+                size = 0
             batch.append(change)
             size += len(change.new)
         yield batch

@@ -16,7 +16,8 @@ from kcli.printing import print_message
 
 def read(paths: Sequence[str]) -> Manifest:
     """The manifest of files and folders, with its problems. Raises Setup: a file cannot be read, or is not YAML."""
-    sources, gaps = list[list[Node]](), list[Gap]()
+    sources = list[list[Node]]()
+    gaps = list[Gap]()
     for path in paths:
         sources.append([])
         for file in yaml_nodes.files_of(path):
@@ -46,7 +47,8 @@ def load(paths: Sequence[str], refused_from: Severity = Severity.BROKEN_RULE) ->
 
 def credentials(manifest: Manifest, changes: Iterable[Change]) -> tuple[dict[tuple[str, str], NewScram], list[str]]:
     """The new credentials by user and mechanism, and a line for each password that cannot be read."""
-    salted, errors = dict[tuple[str, str], NewScram](), list[str]()
+    salted = dict[tuple[str, str], NewScram]()
+    errors = list[str]()
     for change in changes:
         for mechanism, iterations in change.new.items() if change.step == Step.SET_PASSWORDS else ():
             user = change.resource.name

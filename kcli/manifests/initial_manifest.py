@@ -34,7 +34,8 @@ class InitialManifest:
     """The manifest that a new cluster is to get. Raises Setup if the files have mistakes."""
 
     def __init__(self, paths: Sequence[str]) -> None:
-        self._paths, self._manifest = paths, files.load(paths)
+        self._paths = paths
+        self._manifest = files.load(paths)
 
     @property
     def brokers(self) -> int:

@@ -26,7 +26,9 @@ from kcli.manifests.plan.undo import Record
 SCHEMA = "journal-manifest"
 APPLY = "apply"
 COLUMNS = ("section", "name", "field", "old", "new")
-RUNNING, DONE, STOPPED = "running", "done", "stopped"
+RUNNING = "running"
+DONE = "done"
+STOPPED = "stopped"
 
 
 class Run(NamedTuple):
@@ -124,7 +126,8 @@ class Recorder:
     """Writes the entry of one run. `entry` is its id, and None while there is nothing to record."""
 
     def __init__(self, cluster_id: str | None, task: Task, continued: Run | None) -> None:
-        self._cluster_id, self._task = cluster_id, task
+        self._cluster_id = cluster_id
+        self._task = task
         self.entry = continued.id if continued else None
         self.record: Record = continued.record if continued else {}
         self._confirmed = self.record

@@ -53,8 +53,10 @@ def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
 
 class _Preview:
     def __init__(self, admin: Admin, plan: Plan) -> None:
-        self._admin, self._plan = admin, plan
-        self._warnings, self._refusals = list(plan.warnings), list(plan.refusals)
+        self._admin = admin
+        self._plan = plan
+        self._warnings = list(plan.warnings)
+        self._refusals = list(plan.refusals)
 
     def complete(self, principal: str | None) -> Plan:
         inherited = self._inherited()
@@ -177,7 +179,8 @@ class _Preview:
             return ()
 
     def _access_warnings(self) -> Iterator[str]:
-        changes, seen = self._plan.changes, self._plan.seen
+        changes = self._plan.changes
+        seen = self._plan.seen
         if not any(change.resource.section == ACLS or change.step in access.TAKING_STEPS for change in changes):
             return
         change = access.AccessChange(seen, changes)

@@ -14,9 +14,12 @@ from kcli.text.units import count_of
 
 DRY_RUN = "Nothing was changed (--dry-run).\n"
 # Lists of problems and of losses have at most this many lines.
-MAX_PROBLEMS, MAX_LOSSES = 50, 40
+MAX_PROBLEMS = 50
+MAX_LOSSES = 40
 MAX_PROBLEM_LENGTH = 400
-ADD, CHANGE, REMOVE = "add", "change", "remove"
+ADD = "add"
+CHANGE = "change"
+REMOVE = "remove"
 SIGNS = {ADD: "+", CHANGE: "~", REMOVE: "-"}
 SETTINGS_STEPS = {kind.settings_step for kind in KINDS.values() if isinstance(kind, SettingsKind)}
 ACTIVITIES = {step: activity for kind in KINDS.values() for step, activity in kind.activities.items()}
@@ -77,7 +80,8 @@ def _extra_lines(changes: Iterable[Change]) -> Iterator[str]:
 
 
 def _lines(change: Change, sign: str, inherited: Values) -> list[str]:
-    resource, start = change.resource, f"{sign} {title(change.resource)}"
+    resource = change.resource
+    start = f"{sign} {title(change.resource)}"
     if resource.section == ACLS:
         return [f"{start}: {sentence}" for sentence in acl_sentences.join(change.new)]
     if change.step in (Step.CREATE_TOPICS, Step.DELETE_TOPICS):
@@ -86,7 +90,8 @@ def _lines(change: Change, sign: str, inherited: Values) -> list[str]:
         return [f"{start} ({fields})" if fields else start]
     lines = []
     for field, new in change.new.items():
-        old, name = change.old[field], printable(KINDS[resource.section].short_field(field))
+        old = change.old[field]
+        name = printable(KINDS[resource.section].short_field(field))
         if resource.section == USERS:
             text = "password" if old is None or new is None else "password is set again"
             text += f", iterations {old} -> {new}" if old and new and old != new else ""
@@ -119,7 +124,8 @@ def count_changes(changes: Iterable[Change]) -> str:
 
 
 def summary(plan: Plan) -> str:
-    counts, extras = _count(plan.changes), count((*plan.extras, *plan.unowned))
+    counts = _count(plan.changes)
+    extras = count((*plan.extras, *plan.unowned))
     text = (
         f"{counts[ADD]} to add, {counts[CHANGE]} to change, {counts[REMOVE]} to remove"
         if counts

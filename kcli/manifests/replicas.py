@@ -28,7 +28,8 @@ def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, 
     Raises Failure: there are other reassignments, or too few brokers.
     """
     factors = {change.resource.name: int(str(change.new[REPLICAS])) for change in changes}
-    in_progress, current = moves_in_progress(admin), query_layout(admin, window_ms=None)
+    in_progress = moves_in_progress(admin)
+    current = query_layout(admin, window_ms=None)
     begun = {key: tuple(b for b in move.replicas if b not in move.removing) for key, move in in_progress.items()}
     if others := sorted(key for key, replicas in begun.items() if factors.get(key.topic) != len(replicas)):
         raise Failure(

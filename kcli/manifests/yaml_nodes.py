@@ -109,7 +109,8 @@ def _space_problem(text: str) -> str:
 
 class _Builder:
     def __init__(self, events: Iterator[yaml.Event], file: str) -> None:
-        self._events, self._file = events, file
+        self._events = events
+        self._file = file
         self._anchors: dict[str, tuple[Node, Extent]] = {}
         # The values and characters of an anchor count each time that it is used.
         self._count = self._characters = 0
@@ -122,10 +123,13 @@ class _Builder:
         return [root for root in roots if root.value is not None]
 
     def _node(self, event: yaml.Event, depth: int) -> Node:
-        line, count_before, characters_before = _line(event), self._count, self._characters
+        line = _line(event)
+        count_before = self._count
+        characters_before = self._characters
         if isinstance(event, yaml.AliasEvent):
             return self._alias(str(event.anchor), depth, line)
-        deepest_before, self._deepest = self._deepest, depth
+        deepest_before = self._deepest
+        self._deepest = depth
         self._count += 1
         self._check_limits(line)
         assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
@@ -171,7 +175,8 @@ class _Builder:
 
     def _mapping(self, depth: int) -> dict[str, Node]:
         """Each value gets the line of its name."""
-        items, merged = dict[str, Node](), dict[str, Node]()
+        items = dict[str, Node]()
+        merged = dict[str, Node]()
         for key in self._children():
             if not isinstance(key, yaml.ScalarEvent):
                 raise InvalidYaml("a key must be a string; quote it if it contains { or [", _line(key))

@@ -47,12 +47,12 @@ def load_settings(path: str) -> AlertSettings:
         raise Setup(f"{path} has an invalid regular expression: {error}") from error
     mail = document.get("mail")
     return AlertSettings(
-        rules,
-        document.get("lasting", DEFAULT_LASTING_S),
-        document.get("webhook"),
-        document.get("command"),
-        mail and MailSettings(mail.get("server", "localhost:25"), mail["from"], mail["to"]),
-        document.get("quiet", ()),
+        rules=rules,
+        lasting_s=document.get("lasting", DEFAULT_LASTING_S),
+        webhook=document.get("webhook"),
+        command=document.get("command"),
+        mail=mail and MailSettings(mail.get("server", "localhost:25"), mail["from"], mail["to"]),
+        quiet=document.get("quiet", ()),
     )
 
 
@@ -60,7 +60,8 @@ class Alerting:
     """Checks the rules after each poll. Deliveries run in threads that `PollLoop` starts."""
 
     def __init__(self, settings: AlertSettings, cluster_name: str) -> None:
-        self.settings, self._cluster_name = settings, cluster_name
+        self.settings = settings
+        self._cluster_name = cluster_name
         self.active: Mapping[Alert, ActiveAlert] = {}
         self.sent: tuple[AlertNews, ...] = ()  # those that at least one receiver has accepted; the newest last
         self._lock = threading.Lock()
@@ -100,7 +101,8 @@ class Alerting:
                 self.sent = (*self.sent, news)[-MAX_SENT:]
 
     def _receivers(self) -> Iterator[AlertReceiver]:
-        webhook, mail = self.settings.webhook, self.settings.mail
+        webhook = self.settings.webhook
+        mail = self.settings.mail
         if webhook is not None:
             yield AlertReceiver(
                 "The webhook", SENDER, lambda news: orjson.dumps({"webhook": webhook, "alert": self._data(news)})

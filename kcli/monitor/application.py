@@ -109,7 +109,9 @@ def change_endpoints(endpoints: Endpoints) -> Mapping[str, Callable[[QueryParams
 
 class _Routes:
     def __init__(self, clusters: Mapping[str, Endpoints], access: Access, is_ending: Callable[[], bool]) -> None:
-        self._clusters, self._access, self._is_ending = clusters, access, is_ending
+        self._clusters = clusters
+        self._access = access
+        self._is_ending = is_ending
         self._released = {
             endpoints: ReleasedRoutes(endpoints, allows_changes=access.allows_changes)
             for endpoints in clusters.values()
@@ -143,7 +145,8 @@ class _Routes:
         return self._cluster(request).metrics()
 
     async def api(self, request: Request) -> Response:
-        name, endpoints = request.path_params["name"], self._cluster(request)
+        name = request.path_params["name"]
+        endpoints = self._cluster(request)
         released = self._released[endpoints]
         if request.method == "POST" and (change := change_endpoints(endpoints).get(name)):
             editor, body = self._access.editor(request), await _body(request)

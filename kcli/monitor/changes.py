@@ -7,7 +7,9 @@ from kcli.client.model import Partition, TopicPartition
 from kcli.errors import few_of
 from kcli.monitor.state import Poll
 
-GOOD, NEUTRAL, BAD = "good", "neutral", "bad"
+GOOD = "good"
+NEUTRAL = "neutral"
+BAD = "bad"
 PartitionKey = tuple[TopicPartition, str]  # with the topic's id: a topic that was deleted and created again is another
 Changes = list[tuple[str, str]]  # tone and text of each
 
@@ -26,10 +28,12 @@ def find_changes(before: Poll, after: Poll) -> list[ClusterChange]:
 
 
 def _brokers(before: Poll, after: Poll) -> Changes:
-    earlier, later = {*before.alive}, {*after.alive}
+    earlier = {*before.alive}
+    later = {*after.alive}
     changes = [(BAD, f"Broker {broker} is down") for broker in sorted(earlier - later)]
     changes += [(GOOD, f"Broker {broker} is up") for broker in sorted(later - earlier)]
-    old, new = before.quorum, after.quorum
+    old = before.quorum
+    new = after.quorum
     if old and new and old.leader != new.leader:
         changes.append((NEUTRAL, f"The active controller is {new.leader}, before it was {old.leader}"))
     return changes
@@ -47,10 +51,16 @@ def _topics(before: Poll, after: Poll) -> Changes:
 
 
 def _partitions(before: Poll, after: Poll) -> Changes:
-    earlier, later = _partitions_by_key(before), _partitions_by_key(after)
-    lost_leader, got_leader, new_leader, fewer_in_sync, all_in_sync = [], [], [], [], []
+    earlier = _partitions_by_key(before)
+    later = _partitions_by_key(after)
+    lost_leader = []
+    got_leader = []
+    new_leader = []
+    fewer_in_sync = []
+    all_in_sync = []
     for key in earlier.keys() & later.keys():
-        old, new = earlier[key], later[key]
+        old = earlier[key]
+        new = later[key]
         if old == new:
             continue
         if new.leader is None and old.leader is not None:
@@ -74,7 +84,8 @@ def _partitions(before: Poll, after: Poll) -> Changes:
 
 def _groups(before: Poll, after: Poll) -> Changes:
     """Groups that lost all members, or got members again; a group that is missing in a poll may only be unknown."""
-    earlier, later = before.groups, after.groups
+    earlier = before.groups
+    later = after.groups
     in_both = sorted(earlier.keys() & later.keys())
     emptied = [group for group in in_both if earlier[group].members and not later[group].members]
     started = [group for group in in_both if later[group].members and not earlier[group].members]

@@ -33,7 +33,11 @@ from kcli.text.shell_commands import line
 from kcli.topics.plan.selection import LEGAL
 
 REQUEST_TIMEOUT_MS = 10_000  # for requests to the cluster while a user waits
-MAX_CONNECTIONS, MAX_SEARCHES, MAX_SQL_QUERIES = 4, 10, 2  # at the same time
+# How many may run concurrently.
+MAX_CONNECTIONS = 4
+MAX_SEARCHES = 10
+MAX_SQL_QUERIES = 2
+
 MAX_LETTER_READS = 4
 QUOTA_ENTITIES = ((USER,), (USER, CLIENT), (CLIENT,), (IP,))
 SETTING_OPTIONS = {"topic": "--topic", "broker": "--broker", "broker-logger": "--broker-logger"}
@@ -47,14 +51,17 @@ class ClusterQueries:
     """Most results are a table: `rows`, or `refused` with the brokers' reason; and `line`, which shows the same."""
 
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster) -> None:
-        self._poll_loop, self._original_cluster = poll_loop, cluster
+        self._poll_loop = poll_loop
+        self._original_cluster = cluster
         self._connections = threading.BoundedSemaphore(MAX_CONNECTIONS)
-        self._searches, self._sql_queries = threading.Semaphore(MAX_SEARCHES), threading.Semaphore(MAX_SQL_QUERIES)
+        self._searches = threading.Semaphore(MAX_SEARCHES)
+        self._sql_queries = threading.Semaphore(MAX_SQL_QUERIES)
         self._letter_reads = threading.Semaphore(MAX_LETTER_READS)
 
     def settings(self, fields: Fields) -> Row:
         """All settings of a topic or broker, or the log levels of a broker."""
-        kind, name = fields.get("kind", ""), fields.get("name", "")
+        kind = fields.get("kind", "")
+        name = fields.get("name", "")
         entity_option = choice(fields, "kind", SETTING_OPTIONS, "There are no configs of this kind")
         if kind != "topic" and name not in map(str, self._poll_loop.current_state().poll.alive):
             return {"rows": None, "refused": f"Broker {name} does not answer.", "line": None}
@@ -85,7 +92,8 @@ class ClusterQueries:
 
     def schemas(self, fields: Fields) -> Row:
         """The latest schemas of the subjects that are named after a topic."""
-        name, source = topic_name(fields, "name"), discovery.schema_source(self._cluster.connection)
+        name = topic_name(fields, "name")
+        source = discovery.schema_source(self._cluster.connection)
         if source is None:
             return {"rows": None, "refused": f"No schema registry is known. {discovery.HOW_TO_NAME_ONE}"}
         versions = filter(None, (sending.latest_schema(source, f"{name}-{part}") for part in ("key", "value")))
@@ -110,7 +118,8 @@ class ClusterQueries:
 
     def group_delays(self, fields: Fields) -> Row:
         """A group's partitions, with the age of their oldest unread records. A poll looks at only one of them."""
-        poll, name = self._poll_loop.current_state().poll, fields.get("name", "")
+        poll = self._poll_loop.current_state().poll
+        name = fields.get("name", "")
         positions = poller.unread_positions(poll, name)[: poller.MAX_PARTITIONS_READ]
         with self._admin() as admin:
             pieces = unread_records.read_pieces(admin, {key: (offset,) for _, key, offset in positions}, {})
@@ -164,7 +173,8 @@ class ClusterQueries:
 
     def acls(self, fields: Fields) -> Row:
         """All ACLs, or those that apply to a topic or a group; and the operations of each kind of resource."""
-        kind, name = fields.get("kind"), fields.get("name", "")
+        kind = fields.get("kind")
+        name = fields.get("name", "")
         if kind is not None and kind not in rights.OPTIONS:
             raise Usage("There is no such kind of resource")
         pattern = None if kind is None else ResourcePattern(kind, name, "MATCH")

@@ -35,7 +35,10 @@ class Editor(NamedTuple):
 class CommandRequests:
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, queries: ClusterQueries, log: AuditLog) -> None:
         self.runner = CommandRunner(log, poll_loop.poll_now)
-        self._poll_loop, self._original_cluster, self._queries, self._log = poll_loop, cluster, queries, log
+        self._poll_loop = poll_loop
+        self._original_cluster = cluster
+        self._queries = queries
+        self._log = log
 
     def show_command(self, fields: Fields, build: Callable[[Fields], FormCommand]) -> Row:
         """The command for a form, or what is missing in the form."""
@@ -60,7 +63,8 @@ class CommandRequests:
 
     def mark(self) -> Mark | None:
         """Whether the cluster is read-only or protected now."""
-        connection, state = self._original_cluster.connection, self._poll_loop.status.state
+        connection = self._original_cluster.connection
+        state = self._poll_loop.status.state
         cluster_id = state.poll.cluster.id if state else None
         return protection.find_mark(connection.context, connection.bootstrap, lambda: cluster_id)
 

@@ -32,8 +32,10 @@ class Endpoints:
     """The answers for one cluster. `queries` and `commands` have those that need more than the last poll."""
 
     def __init__(self, poll_loop: PollLoop, cluster: MonitoredCluster, audit_log: AuditLog) -> None:
-        self.poll_loop, self._original_cluster = poll_loop, cluster
-        self.title, self.description = cluster.title, cluster.description
+        self.poll_loop = poll_loop
+        self._original_cluster = cluster
+        self.title = cluster.title
+        self.description = cluster.description
         self.queries = ClusterQueries(poll_loop, cluster)
         self.commands = CommandRequests(poll_loop, cluster, self.queries, audit_log)
         self._topic_rows: tuple[ClusterState, list[Row]] | None = None
@@ -47,8 +49,11 @@ class Endpoints:
         return shell_commands.line(words, self._cluster.cluster_options)
 
     def overview(self, query: Fields) -> Row:
-        status, state, history = self.poll_loop.status, self.poll_loop.current_state(), self.poll_loop.history
-        alerting, doctor_result = self.poll_loop.alerting, self.poll_loop.doctor_loop.result
+        status = self.poll_loop.status
+        state = self.poll_loop.current_state()
+        history = self.poll_loop.history
+        alerting = self.poll_loop.alerting
+        doctor_result = self.poll_loop.doctor_loop.result
         lagging = [group for group in state.groups if group.lag or not group.is_complete][: json_output.OVERVIEW_GROUPS]
         return {
             **json_output.overview(state, doctor_result, self._cluster.cluster_options),
@@ -97,7 +102,8 @@ class Endpoints:
         return {"names": [topic.name for topic in self.poll_loop.current_state().poll.topics]}
 
     def topic(self, query: Fields) -> Row:
-        state, name = self.poll_loop.current_state(), query.get("name", "")
+        state = self.poll_loop.current_state()
+        name = query.get("name", "")
         topic = next((topic for topic in state.poll.topics if topic.name == name), None)
         if topic is None:
             raise NotFound(f"There is no topic {name}", did_you_mean(name, state.topics))
@@ -108,7 +114,8 @@ class Endpoints:
         return _page(self._group_rows(state.groups, state), "group", query)
 
     def _group_rows(self, groups: Iterable[GroupLag], state: ClusterState) -> list[Row]:
-        earlier, cluster_options = self._earlier_sample(state), self._cluster.cluster_options
+        earlier = self._earlier_sample(state)
+        cluster_options = self._cluster.cluster_options
         stuck = json_output.stuck_by_group(self.poll_loop.doctor_loop.snapshot)
         return [
             {**json_output.group_row(group, earlier), "stuckAt": json_output.stuck_rows(group, stuck, cluster_options)}
@@ -116,7 +123,8 @@ class Endpoints:
         ]
 
     def group(self, query: QueryParams) -> Row:
-        state, name = self.poll_loop.current_state(), query.get("name", "")
+        state = self.poll_loop.current_state()
+        name = query.get("name", "")
         group = next((group for group in state.groups if group.group == name), None)
         if group is None:
             raise NotFound(f"There is no group {name}", did_you_mean(name, state.poll.groups))
@@ -131,7 +139,8 @@ class Endpoints:
         """The values of a chart: of a kind (cluster, topic, group or broker), its name, and measures."""
         hours = _number(query.get("hours", ""))
         span_ms = (hours if hours in CHART_HOURS else 1) * HOUR
-        kind, name = query.get("kind", ""), query.get("name", "")
+        kind = query.get("kind", "")
+        name = query.get("name", "")
         series = [Series(kind, name, measure) for measure in query.getlist("measure")]
         now_ms = time.time_ns() // 1_000_000
         history = self.poll_loop.history
@@ -150,7 +159,8 @@ class Endpoints:
 
     def metrics(self) -> Response:
         """For Prometheus; an error while the cluster does not answer."""
-        state, error = self.poll_loop.status.state, self.poll_loop.error
+        state = self.poll_loop.status.state
+        error = self.poll_loop.error
         if state is None or error is not None:
             return PlainTextResponse(f"{error or 'The first poll has not finished yet.'}\n", 503)
         return Response(exporter.metrics_page(state), media_type="text/plain; version=0.0.4; charset=utf-8")

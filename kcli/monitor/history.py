@@ -22,7 +22,8 @@ DAY = 24 * HOUR
 # How long samples are kept, by the time that they cover; 0: a single poll.
 SINGLE_POLL = 0
 RETENTION = {SINGLE_POLL: HOUR, MINUTE: 7 * DAY, HOUR: 365 * DAY}
-CHANGES_RETENTION, MAX_CHANGES = 7 * DAY, 100
+CHANGES_RETENTION = 7 * DAY
+MAX_CHANGES = 100
 MAX_POINTS = 300  # of a series: more than a chart can show
 LOCK_TIMEOUT_S = 5.0
 FORMAT = 1
@@ -37,7 +38,8 @@ class History:
     """Every method raises Failure if the file cannot be read or written."""
 
     def __init__(self, path: str) -> None:
-        self._path, self._lock = path, threading.Lock()
+        self._path = path
+        self._lock = threading.Lock()
         self._ids: dict[Series, int] = {}
         with self._errors_as_failures():
             if path != ":memory:":

@@ -47,7 +47,8 @@ def whole_state(state: ClusterState, doctor_result: DoctorResult, cluster_option
 
 def overview(state: ClusterState, doctor_result: DoctorResult | None, cluster_options: Sequence[str]) -> Row:
     """The health of the cluster, its totals, and its quorum. `doctor_result` None: the checks have not ended yet."""
-    poll, findings = state.poll, doctor_result.findings if doctor_result else ()
+    poll = state.poll
+    findings = doctor_result.findings if doctor_result else ()
     partitions = poll.partitions
     problems = health_summary.problems(findings)
     return {
@@ -215,7 +216,8 @@ def moves(poll: Poll) -> Row:
 def _progress(move: Reassignment, poll: Poll) -> float | None:
     """The share of the bytes that the new replicas have."""
     key = move.key
-    size, copied = poll.sizes.get(key), total(poll.copied.get((key, broker)) for broker in move.adding)
+    size = poll.sizes.get(key)
+    copied = total(poll.copied.get((key, broker)) for broker in move.adding)
     return min(1.0, copied / (size * len(move.adding))) if size and copied is not None and move.adding else None
 
 

@@ -13,11 +13,15 @@ from typing import NamedTuple
 from kcli.errors import Setup
 
 FORMAT = "scrypt-15-8-1"  # log2 of the cost, the block size, the threads: each guess takes 32 MB and 0.1 s
-COST, BLOCK, THREADS, MEMORY = 1 << 15, 8, 1, 64 << 20
+COST = 1 << 15
+BLOCK = 8
+THREADS = 1
+MEMORY = 64 << 20
 SALT_BYTES = 16
 MAX_WAITING = 20  # requests whose passwords have not been checked yet
 MAX_NAME = 100  # characters
-VIEWER, EDITOR = "viewer", "editor"
+VIEWER = "viewer"
+EDITOR = "editor"
 BOM = "\ufeff"  # each `>>` of Windows' shells may add one
 ADVICE = "Create one with: kcli monitor --hash-password"
 
@@ -59,7 +63,8 @@ class Passwords:
                 raise Setup(f"The password file has two passwords for the role {role or 'none'}", "Remove the old one.")
             self._hashes[role] = password_hash
         # Guesses are checked one after another, so that they cannot overload the monitor.
-        self._lock, self._waiting = asyncio.Lock(), 0
+        self._lock = asyncio.Lock()
+        self._waiting = 0
         self._key = os.urandom(32)
         self._known: dict[bytes, str | None] = {}  # the roles of right passwords that were sent, by a fast digest
 

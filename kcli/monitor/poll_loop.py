@@ -23,7 +23,8 @@ from kcli.text.units import format_duration
 
 # Rates are averages over this window, because consumers commit only every 5 s. A poll takes 10 MB for 10,000
 # partitions, so only some polls of the window are kept.
-RATE_WINDOW_MS, KEEP_INTERVAL_MS = 30_000, 10_000
+RATE_WINDOW_MS = 30_000
+KEEP_INTERVAL_MS = 10_000
 POLL_NOW_TIMEOUT_S = 5.0
 OVERDUE_S = 60.0  # after the interval: a poll that takes longer is reported
 
@@ -45,7 +46,8 @@ class PollStatus(NamedTuple):
 
 def poll_once(admin: Admin, interval_s: float) -> ClusterState:
     """The state after two polls with this interval between them. With 0, there is one poll and no rates."""
-    poller, before = Poller(admin), None
+    poller = Poller(admin)
+    before = None
     if interval_s:
         before = poller.poll()
         time.sleep(interval_s)
@@ -87,7 +89,8 @@ class PollLoop:
         self._previous: Poll | None = None
         self.resets = Resets()
         self._announced_resets: set[str] = set()
-        self._stopped, self._poll_requested = threading.Event(), threading.Event()
+        self._stopped = threading.Event()
+        self._poll_requested = threading.Event()
         self._waiting: SimpleQueue[threading.Event] = SimpleQueue()  # callers of poll_now
         self._last_poll_ended_s = time.monotonic()
 

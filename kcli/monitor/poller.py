@@ -35,7 +35,8 @@ class Poller:
     """Polls one cluster, and remembers what it does not need to request each time."""
 
     def __init__(self, admin: Admin) -> None:
-        self._admin, self._broker_metrics = admin, BrokerMetricsReader(admin)
+        self._admin = admin
+        self._broker_metrics = BrokerMetricsReader(admin)
         self._slow_poll_at: int | None = None
         self._topic_ids: Mapping[str, str | None] = {}
         self._settings: Mapping[str, tuple[Setting, ...]] = {}
@@ -203,7 +204,9 @@ def _disks(
     """The disks of the brokers, the sizes of the leaders' replicas, and those of replicas that are being added."""
     adding = {(move.key, broker) for move in moves for broker in move.adding}
     leaders = {TopicPartition(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
-    disks, sizes, copied = {}, {}, {}
+    disks = {}
+    sizes = {}
+    copied = {}
     errors: Failed = {}
     for broker in brokers:
         try:

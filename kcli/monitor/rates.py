@@ -11,7 +11,9 @@ from kcli.monitor import traffic
 from kcli.monitor.state import ClusterState, Poll, TopicRates
 from kcli.monitor.traffic import TrafficRates
 
-GROWING, SHRINKING, STEADY = "growing", "shrinking", "steady"
+GROWING = "growing"
+SHRINKING = "shrinking"
+STEADY = "steady"
 MIN_TREND = 0.1  # the relative change of a lag that counts as a trend
 MIN_TREND_RECORDS = 100  # and the change in records
 
@@ -43,7 +45,14 @@ def compute_state(
     cluster_traffic = traffic.cluster_rates(traffic_by_broker.values()) if is_complete else None
     topics = {topic.name: _topic_rates(topic, before, after, cluster_traffic) for topic in after.topics}
     groups = lag.worst_first(group_lags(before, after, pieces))
-    return ClusterState(after, topics, groups, _bytes_read(groups, topics), traffic_by_broker, cluster_traffic)
+    return ClusterState(
+        poll=after,
+        topics=topics,
+        groups=groups,
+        bytes_out=_bytes_read(groups, topics),
+        traffic_by_broker=traffic_by_broker,
+        traffic=cluster_traffic,
+    )
 
 
 def group_lags(

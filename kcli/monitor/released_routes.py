@@ -15,7 +15,9 @@ from kcli.monitor.json_output import Row
 from kcli_protocol.records.batch import Record
 
 RECORD_PARAMETERS = frozenset({"cluster", "name", "partition", "find"})
-MAX_RECORDS, MAX_CHARACTERS, SEARCH_LIMIT_S = 20, 2_000, 10
+MAX_RECORDS = 20
+MAX_CHARACTERS = 2_000
+SEARCH_LIMIT_S = 10
 UNDO_JOURNALS = {"undo": "consumer-groups", "rollback": "reassign-partitions"}
 
 
@@ -27,7 +29,9 @@ class ReleasedRoutes:
     """The routes of one cluster. `allows_changes` says whether the monitor has --allow-changes."""
 
     def __init__(self, endpoints: Endpoints, *, allows_changes: bool) -> None:
-        self._endpoints, self._commands, self._allows_changes = endpoints, endpoints.commands, allows_changes
+        self._endpoints = endpoints
+        self._commands = endpoints.commands
+        self._allows_changes = allows_changes
         self._own_change: Change | None = None
 
     def read_endpoints(self) -> Mapping[str, Callable[[Fields], Row]]:
@@ -40,7 +44,8 @@ class ReleasedRoutes:
 
     def records(self, fields: Fields) -> Row:
         """The newest records in one document: of one `partition`, with the text `find`."""
-        name, partition = fields.get("name", ""), fields.get("partition", "")
+        name = fields.get("name", "")
+        partition = fields.get("partition", "")
         self._endpoints.queries.require_topic(name)
         selection = {"name": name, "text": fields.get("find", "")}
         if partition.isdecimal():
@@ -77,7 +82,8 @@ class ReleasedRoutes:
         return {**self._endpoints.overview(fields), "changeable": self._allows_changes}
 
     def _topic(self, fields: Fields) -> Row:
-        topic, name = self._endpoints.topic(fields), fields["name"]
+        topic = self._endpoints.topic(fields)
+        name = fields["name"]
         settings = self._endpoints.poll_loop.current_state().poll.settings.get(name, ())
         rows = [{"name": row.name, "value": row.value, "source": row.source} for row in settings if not row.default]
         describe = self._endpoints.command_line("configs", "--describe", "--topic", name)

@@ -141,7 +141,8 @@ class ConsumerRun:
 
     def _read(self) -> None:
         """Read until there are enough records, the time is over, or no records come for too long."""
-        network, task = self._network, self._task
+        network = self._network
+        task = self._task
         fetcher = Fetcher(network, self._settings)
         if task.group is None:
             start_offset: int = LATEST if task.from_latest else EARLIEST
@@ -160,18 +161,21 @@ class ConsumerRun:
                 member.leave()
 
     def _read_of(self, fetcher: Fetcher, source: Subscription | GroupReader, stop: DeferredStop | None = None) -> None:
-        network, task = self._network, self._task
+        network = self._network
+        task = self._task
         receive = None if task.count_only else record_bytes
         # Joining a group does not count as a wait for records.
         deadline_ms = network.now_ms() + (max(task.timeout_ms, JOIN_MS) if task.group else task.timeout_ms)
-        asked_ms, end_ms = network.now_ms(), self._start_ms + task.duration_ms
+        asked_ms = network.now_ms()
+        end_ms = self._start_ms + task.duration_ms
         while self._records < task.records and network.now_ms() < end_ms:
             if stop:
                 stop.check()
             source.discover()
             if source.seen and not self._joined_ms:
                 asked_ms = network.now_ms()
-                self._joined_ms, deadline_ms = asked_ms - self._start_ms, asked_ms + task.timeout_ms
+                self._joined_ms = asked_ms - self._start_ms
+                deadline_ms = asked_ms + task.timeout_ms
             wait_ms = min(min(deadline_ms, end_ms) - network.now_ms(), source.wait_ms, MAX_WAIT_MS)
             polls = -(-(task.records - self._records) // POLL_RECORDS)
             count, _ = fetcher.count_records(max(wait_ms, 0), polls * POLL_RECORDS, receive)
@@ -195,12 +199,12 @@ class ConsumerRun:
         records_before, bytes_before = self._reported
         start_ms = self._window_start_ms - self._start_ms
         return StatsWindow(
-            start_ms,
-            now_ms - self._window_start_ms,
-            self._records - records_before,
-            self._bytes - bytes_before,
-            0.0,
-            0.0,
+            start_ms=start_ms,
+            elapsed_ms=now_ms - self._window_start_ms,
+            records=self._records - records_before,
+            bytes=self._bytes - bytes_before,
+            total_ms=0.0,
+            max_ms=0.0,
         )
 
     def _report_window(self, now_ms: float) -> None:

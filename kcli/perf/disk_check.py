@@ -38,7 +38,9 @@ def check_room(connection: Connection, topics: Sequence[str], writing: Writing) 
     """Say how much a large run writes. Raises Setup if it cannot fit on the disk of a local cluster."""
     if writing.bytes < MIN_CHECKED_BYTES:
         return Room()
-    storage, free_bytes, check_ms = list[TopicStorage](), None, disk_use.DEFAULT_RETENTION_CHECK_MS
+    storage = list[TopicStorage]()
+    free_bytes = None
+    check_ms = disk_use.DEFAULT_RETENTION_CHECK_MS
     try:
         with options.open_admin(connection) as admin, admin.within(LOOK_MS):
             storage = topic_storage(admin, topics)

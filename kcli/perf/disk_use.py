@@ -11,7 +11,8 @@ ANNOUNCED_BYTES = 10**9
 # What a log needs for a record besides its key, value and headers.
 RECORD_FRAME_BYTES = 9
 # The bytes per second of a run without a given rate: the least that is assumed, and an example for the user.
-SLOW_RATE, TYPICAL_RATE = 10**7, 10**8
+SLOW_RATE = 10**7
+TYPICAL_RATE = 10**8
 # A run that only its time ends may take this share of the free space.
 USABLE_SHARE = 0.9
 RETENTION_CHECK = "log.retention.check.interval.ms"

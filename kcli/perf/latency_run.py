@@ -70,7 +70,8 @@ class LatencyRun:
 
         Raises Failure if it cannot start; later errors are in the result.
         """
-        latencies, total_ns = Latencies(), 0
+        latencies = Latencies()
+        total_ns = 0
         stopped: BaseException | None = None
         network_settings = NetworkSettings.of(self._connection.settings)
         with (

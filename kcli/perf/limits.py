@@ -11,7 +11,8 @@ from kcli.text.units import format_size
 MISSED = 2
 # The number of records of a run that only its duration ends.
 ENDLESS = 1 << 62
-RECORDS_PER_S, BYTES_PER_S = "records/s", "bytes/s"
+RECORDS_PER_S = "records/s"
+BYTES_PER_S = "bytes/s"
 
 
 class Rate(NamedTuple):

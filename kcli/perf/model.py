@@ -114,12 +114,12 @@ class StatsWindow(NamedTuple):
     def plus(self, other: Self) -> "StatsWindow":
         """The sum of two processes' windows of the same interval."""
         return StatsWindow(
-            min(self.start_ms, other.start_ms),
-            max(self.elapsed_ms, other.elapsed_ms),
-            self.records + other.records,
-            self.bytes + other.bytes,
-            self.total_ms + other.total_ms,
-            max(self.max_ms, other.max_ms),
+            start_ms=min(self.start_ms, other.start_ms),
+            elapsed_ms=max(self.elapsed_ms, other.elapsed_ms),
+            records=self.records + other.records,
+            bytes=self.bytes + other.bytes,
+            total_ms=self.total_ms + other.total_ms,
+            max_ms=max(self.max_ms, other.max_ms),
         )
 
 
@@ -127,14 +127,19 @@ class RunStats:
     """The acknowledged records of a test that began at `start_ms`, in windows of `interval_ms`."""
 
     def __init__(self, start_ms: float, interval_ms: float) -> None:
-        self.start_ms, self._interval_ms = start_ms, interval_ms
+        self.start_ms = start_ms
+        self._interval_ms = interval_ms
         self.latencies = Latencies()
         self.bytes = 0
         self.windows: list[StatsWindow] = []
         self._begin(start_ms)
 
     def _begin(self, now_ms: float) -> None:
-        self._since, self._records, self._bytes, self._total, self._max = now_ms, 0, 0, 0.0, 0.0
+        self._since = now_ms
+        self._records = 0
+        self._bytes = 0
+        self._total = 0.0
+        self._max = 0.0
 
     def add(self, latency_ms: float, count: int, size: int) -> None:
         self.latencies.add(latency_ms, count)
@@ -152,7 +157,12 @@ class RunStats:
     def close(self, now_ms: float) -> StatsWindow:
         """Close the current window and begin the next one."""
         window = StatsWindow(
-            self._since - self.start_ms, now_ms - self._since, self._records, self._bytes, self._total, self._max
+            start_ms=self._since - self.start_ms,
+            elapsed_ms=now_ms - self._since,
+            records=self._records,
+            bytes=self._bytes,
+            total_ms=self._total,
+            max_ms=self._max,
         )
         self.windows.append(window)
         self._begin(now_ms)

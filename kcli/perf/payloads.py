@@ -20,13 +20,19 @@ from kcli.errors import Failure, Setup
 from kcli.perf.java_random import SplittableRandom
 from kcli.perf.plan import split_payloads
 
-POOL_BYTES, WIDE_POOL_BYTES = 1 << 16, 1 << 24
-MADE_BYTES, MOST_MADE, FEWEST_MADE = 1 << 20, 4096, 8  # values that are created before a run
+POOL_BYTES = 1 << 16
+WIDE_POOL_BYTES = 1 << 24
+# The values that are generated before a run.
+MADE_BYTES = 1 << 20
+MOST_MADE = 4096
+FEWEST_MADE = 8
+
 MOST_BYTES = 1 << 27  # of those few, if they are large: the limit of their total size
 MAX_RECORD_BYTES = 1 << 30
 _LETTERS = bytes(65 + value % 26 for value in range(256))
 
-DRAWN_BYTES, DRAWN_RECORD = 1 << 24, 32  # letters that are drawn before a run with a seed; a record costs as many
+DRAWN_BYTES = 1 << 24  # letters that are drawn before a run with a seed
+DRAWN_RECORD = 32  # a record costs as much as this many letters
 
 Values = Callable[[int, int], list[bytes]]  # (index of the first record, count) -> values
 
@@ -91,7 +97,8 @@ def drawn_letters(size: int, records: int, seed: int, key_range: int = 0) -> Pay
     """Kafka's random letters for this seed, with random keys below `key_range` if that is given."""
     rng = SplittableRandom(seed)
     draw_keys = random_keys(rng, key_range) if key_range else None
-    drawn_values, drawn_keys = list[bytes](), list[bytes]()
+    drawn_values = list[bytes]()
+    drawn_keys = list[bytes]()
     for _ in range(min(records, DRAWN_BYTES // (size + DRAWN_RECORD) + 1)):
         drawn_values.append(rng.letters(size))
         if draw_keys:
@@ -150,7 +157,8 @@ def drawn_pieces(pieces: Sequence[bytes], seed: int, key_range: int = 0) -> Payl
             drawn_keys.extend(draw_keys(0, 1))
         return values
 
-    largest, mean = max(map(len, pieces)), sum(map(len, pieces)) / len(pieces)
+    largest = max(map(len, pieces))
+    mean = sum(map(len, pieces)) / len(pieces)
     return Payloads(values, None, largest, (lambda first, count: drawn_keys.copy()) if key_range else None, mean)
 
 

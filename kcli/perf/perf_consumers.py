@@ -14,9 +14,12 @@ from kcli.perf.java_dates import format_local_time
 from kcli.perf.limits import ENDLESS, Limits
 from kcli.text.units import format_duration
 
-FETCH_BYTES, TIMEOUT_MS, INTERVAL_MS = 1 << 20, 10_000, 5000
+FETCH_BYTES = 1 << 20
+TIMEOUT_MS = 10_000
+INTERVAL_MS = 5000
 # A wait for records at the end of a run is reported if it is longer than both of these.
-IDLE_SHARE, MIN_IDLE_MS = 0.1, 500.0
+IDLE_SHARE = 0.1
+MIN_IDLE_MS = 500.0
 DATE_FORMAT = "yyyy-MM-dd HH:mm:ss:SSS"
 
 topic = click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume from.")

@@ -10,7 +10,8 @@ from kcli.perf import hdr_histogram
 from kcli.perf.model import MB, Latencies
 from kcli.text.libraries import missing_libraries
 
-SIZE_INCHES, DOTS_PER_INCH = (9, 9), 120
+SIZE_INCHES = (9, 9)
+DOTS_PER_INCH = 120
 PLAIN_NUMBER = "{x:,.10g}"
 # On the axis of percentiles, a share is at 1 / (1 - share). With a log scale, each further nine then has the same room.
 PERCENTILE_TICKS = {1: "0", 2: "50", 10: "90", 100: "99", 1000: "99.9", 10_000: "99.99", 100_000: "99.999"}
@@ -62,7 +63,8 @@ def stored_latencies(run: Mapping[str, Any], name: str) -> Latencies:
 
 def percentile_curve(latencies: Latencies) -> list[tuple[float, float]]:
     """For each latency: the position on the axis of percentiles from which it applies, and its value in ms."""
-    curve, remaining = [], latencies.records
+    curve = []
+    remaining = latencies.records
     for us, count in sorted(latencies.counts.items()):
         curve.append((latencies.records / remaining, max(us, 1) / 1000))
         remaining -= count

@@ -116,7 +116,9 @@ class ProduceAndConsumeRun:
     def _produce_and_consume(
         self, producer: Producer, fetcher: Fetcher, count: int, pace: Pace, duration_ms: float
     ) -> None:
-        now_ms, max_count, count = self._network.now_ms, count, pace.records_in(duration_ms, count)
+        now_ms = self._network.now_ms
+        max_count = count
+        count = pace.records_in(duration_ms, count)
         chunk = max(1, min(MAX_CHUNK, self._settings.batch_size // (self._size + RECORD_OVERHEAD)))
         deadline_ms = now_ms() + QUIET_MS
         # Records may be read before they are acknowledged.

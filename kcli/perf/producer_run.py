@@ -29,7 +29,10 @@ from kcli_protocol.records.batch import HEADER_SIZE, crc32c
 
 OWN_TOPIC = "perf-test"  # the topic of runs without one; created if it is missing
 NEW_TOPIC_MS = 2_000.0  # how long a new topic may take to be in all brokers' metadata
-MAX_CHUNK, CHUNK_BYTES = 4096, 1 << 18  # records passed to the producer at a time: each call has a cost
+# How much is passed to the producer at a time: each call has a cost.
+MAX_CHUNK = 4096
+CHUNK_BYTES = 1 << 18
+
 SAME_MOMENT_MS = 0.1  # responses within this time count as one moment
 MAX_REASONS = 10  # failure reasons that are reported one by one
 STOP_TIMEOUT_MS = 2_000.0  # how long a stopped run waits for the responses to sent batches
@@ -146,24 +149,25 @@ class ProducerRun:
             self._notice("Further failures are not reported.")
         steady_ms = end_ms - self._steady.start_ms if self._steady else 0.0
         return ProducerResult(
-            self._stats,
-            end_ms - self._stats.start_ms,
-            self._steady,
-            steady_ms,
-            self._due,
-            self._steady_due,
-            self._sent,
-            self._failed,
-            started_ms,
-            self._meter.rows if self._meter else {},
-            stopped or self._brokers_failure,
-            self._batch_bytes,
+            stats=self._stats,
+            elapsed_ms=end_ms - self._stats.start_ms,
+            steady=self._steady,
+            steady_elapsed_ms=steady_ms,
+            latencies_from_due=self._due,
+            steady_from_due=self._steady_due,
+            sent=self._sent,
+            failed=self._failed,
+            started_ms=started_ms,
+            measurements=self._meter.rows if self._meter else {},
+            stopped=stopped or self._brokers_failure,
+            batch_bytes=self._batch_bytes,
         )
 
     def _measure_end_state(self, producer: Producer, now_ms: float) -> None:
         """Measure the state at the end."""
         if self._meter:
-            buffer_memory, network = self._settings.buffer_memory, self._network
+            buffer_memory = self._settings.buffer_memory
+            network = self._network
             self._meter.close()
             self._meter.add(CLIENT, "buffer-total", buffer_memory)
             self._meter.add(CLIENT, "buffer-available", buffer_memory - producer.held_bytes)
@@ -174,14 +178,20 @@ class ProducerRun:
     # --- sending
 
     def _send(self, transactions: PeriodicTransactions) -> None:
-        load, pace, topic_index, next_ms, producer = self._load, self._pace, 0, 0.0, transactions.producer
-        records, end_ms = pace.records_in(load.duration_ms, load.records), self._stats.start_ms + load.duration_ms
+        load = self._load
+        pace = self._pace
+        topic_index = 0
+        next_ms = 0.0
+        producer = transactions.producer
+        records = pace.records_in(load.duration_ms, load.records)
+        end_ms = self._stats.start_ms + load.duration_ms
         while self._sent < records:
             if self._brokers_failure:
                 raise self._brokers_failure
             if producer.hold:
                 producer.hold.check()
-            now_ms, sent = self._now(), self._sent
+            now_ms = self._now()
+            sent = self._sent
             if load.warmup and sent >= load.warmup and self._steady is None:
                 self._steady = RunStats(now_ms, load.interval_ms)
             limit = min(load.warmup, records) if sent < load.warmup else records
@@ -228,10 +238,13 @@ class ProducerRun:
 
     def _count_acknowledged(self) -> None:
         """Count the records that were acknowledged last, all at the same time."""
-        time_ms, stats, warmup = self._acknowledged_ms, self._stats, self._load.warmup
+        time_ms = self._acknowledged_ms
+        stats = self._stats
+        warmup = self._load.warmup
         for chunk, indexes in merge_marks(self._acknowledged):
             assert isinstance(chunk, SentRecords), "every record is sent with one"
-            latency, size = time_ms - chunk.sent_ms, chunk.bytes(indexes)
+            latency = time_ms - chunk.sent_ms
+            size = chunk.bytes(indexes)
             stats.add(latency, len(indexes), size)
             steady = self._steady if chunk.first >= warmup else None
             if steady:

@@ -40,6 +40,7 @@ class ProgressBar(ProgressLine):
     def warn(self, text: str) -> None:
         """Print a warning, once if several connections have the same problem."""
         now_s = self._clock()
-        last_s, self._last_printed_s[text] = self._last_printed_s.get(text, float("-inf")), now_s
+        last_s = self._last_printed_s.get(text, float("-inf"))
+        self._last_printed_s[text] = now_s
         if now_s >= last_s + WARNING_INTERVAL_S:
             print_message(text)

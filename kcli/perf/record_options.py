@@ -13,7 +13,9 @@ from kcli.perf.java_random import SplittableRandom
 from kcli.perf.payloads import Payloads
 
 NO_KEYS, IN_TURN, RANDOM = DISTRIBUTIONS = ("none", "range", "random")
-MAX_KEYS, MAX_HEADERS, MAX_HEADER_BYTES = 1 << 20, 1000, 1 << 20
+MAX_KEYS = 1 << 20
+MAX_HEADERS = 1000
+MAX_HEADER_BYTES = 1 << 20
 KEY_PATTERN = b"key-%07d"
 MAX_KEY_BYTES = len(KEY_PATTERN % MAX_KEYS)  # those of --record-key-range are shorter
 TRANSACTION_MS = 3000
@@ -72,7 +74,8 @@ class KeysAndHeaders(Protocol):
 
 def check_key_range(request: KeysAndHeaders) -> None:
     """Check the options that Kafka's tool has, in its order. Raises Usage."""
-    key_count, has_keys = request.record_key_range, request.key_distribution != NO_KEYS
+    key_count = request.record_key_range
+    has_keys = request.key_distribution != NO_KEYS
     if key_count is not None and key_count <= 0:
         raise Usage("--record-key-range should be greater than zero.")
     if has_keys and key_count is None:

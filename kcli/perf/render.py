@@ -10,7 +10,8 @@ CONSUMED = (
     "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, "
     "fetch.nMsg.sec"
 )
-HEADER, DETAILED_HEADER = f"start.time, end.time, {CONSUMED}", f"time, threadId, {CONSUMED}"
+HEADER = f"start.time, end.time, {CONSUMED}"
+DETAILED_HEADER = f"time, threadId, {CONSUMED}"
 # Real records, even JSON logs, rarely shrink to less than this share.
 UNLIKELY_COMPRESSION = 0.05
 
@@ -26,7 +27,8 @@ def decimal(value: float, places: int) -> str:
 
 def window(stats: StatsWindow) -> str:
     """The line that Kafka's tool prints every few seconds."""
-    rate, speed = per_second(stats.records, stats.elapsed_ms), per_second(stats.bytes / MB, stats.elapsed_ms)
+    rate = per_second(stats.records, stats.elapsed_ms)
+    speed = per_second(stats.bytes / MB, stats.elapsed_ms)
     return (
         f"{stats.records} records sent, {decimal(rate, 1)} records/sec ({decimal(speed, 2)} MB/sec), "
         f"{decimal(stats.average_ms, 1)} ms avg latency, {decimal(stats.max_ms, 1)} ms max latency."
@@ -36,7 +38,8 @@ def window(stats: StatsWindow) -> str:
 def total(latencies: Latencies, size: int, elapsed_ms: float, *, steady: bool = False) -> str:
     """The summary at the end. `size` is in bytes."""
     count = latencies.records
-    rate, speed = per_second(count, elapsed_ms), per_second(size / MB, elapsed_ms)
+    rate = per_second(count, elapsed_ms)
+    speed = per_second(size / MB, elapsed_ms)
     p50, p95, p99, p999 = map(int, latencies.percentiles())
     return (
         f"{count}{' steady state' if steady else ''} records sent, {decimal(rate, 6)} records/sec "
@@ -105,7 +108,8 @@ def shared(size: int, records: int, elapsed_ms: float, since: tuple[int, int] = 
 def consumed_since(size: int, records: int, interval: StatsWindow, joining_ms: int) -> str:
     """The columns after the time in a detailed row: the totals up to now, and the rates of the interval."""
     fetching = int(interval.elapsed_ms) - joining_ms
-    speed, rate = interval.bytes / MB, float(interval.records)
+    speed = interval.bytes / MB
+    rate = float(interval.records)
     columns = [
         "0",
         decimal(size / MB, 4),

@@ -149,7 +149,9 @@ class Job:
         self._bar = ProgressBar() if options.watch else None
 
     def _checked_goal(self) -> Goal:
-        plan, options, cluster = self._plan, self._options, self._first
+        plan = self._plan
+        options = self._options
+        cluster = self._first
         if not (plan.former or self._resumed) and not cluster.partitions and plan.targets:
             # This raises, with the name that may have been meant.
             queries.current_replicas(plan, queries.describe_topics(self._admin, (row.topic for row in plan.targets)))
@@ -178,7 +180,8 @@ class Job:
 
     def _first_throttle(self) -> Throttle:
         """A run owns the throttles of its entry, of the entry that it undoes, and of the moves that it takes over."""
-        cluster, resumed = self._first, self._resumed
+        cluster = self._first
+        resumed = self._resumed
         owners = [entry for entry in (self._continued_entry(), self._task.undone) if entry]
         claims = entries.unreleased_claims(owners)
         inherited = entries.unreleased_claims(self._history)
@@ -251,7 +254,8 @@ class Job:
             raise Setup("Nothing was changed.")
 
     def show_duration(self) -> None:
-        throttle, pace = self._options.throttle, self._options.pace
+        throttle = self._options.throttle
+        pace = self._options.pace
         if throttle > 0 and (notice := duration_notice(self._copies.values(), throttle, pace.moves_per_broker)):
             print_message(notice)
 
@@ -301,7 +305,8 @@ class Job:
 
     def _introduce(self) -> None:
         """Say what the run finds, and choose the first rate of an automatic throttle."""
-        preview, cluster = self._preview, self._first
+        preview = self._preview
+        cluster = self._first
         if self._state.ignored and self._options.pace.abort:
             names = render_batches.names(sorted(self._state.ignored))
             print_message(f"Already under-replicated, and not in the plan: {names}.")
@@ -324,7 +329,8 @@ class Job:
 
     def _record(self, new_cordons: list[cordons.CordonChange]) -> None:
         """The entry has the present log directory of each replica for which the plan names one."""
-        cluster, task = self._first, self._task
+        cluster = self._first
+        task = self._task
         targets = [target for target in self._state.targets if target.key not in self._preview.skipped]
         places = disk_order.replica_places(cluster.log_dirs)
         former = []
@@ -425,7 +431,8 @@ class Job:
                 print_message(f"{label}: {suggestions.suggest_command('reassign', *words)}")
 
     def _report(self, run: Run, outcome: str, cleared: throttles.ClearedThrottles) -> Report:
-        done, skipped = {*run.decision.done}, run.decision.skipped
+        done = {*run.decision.done}
+        skipped = run.decision.skipped
         failed = {key: reason for key, reason in run.state.failed.items() if key not in skipped}
         waits = {key: wait for wait, keys in run.decision.waits.items() for key in keys} | {**run.state.given_up}
         data = {

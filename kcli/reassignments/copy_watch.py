@@ -66,8 +66,10 @@ class CopyWatch:
         with self._admin.within(queries.QUERY_TIMEOUT_MS):
             measurable = {*cluster.controller.alive} if any(cluster.log_dirs.values()) else set()
             sizes = _sizes(queries.describe_log_dirs(self._admin, measurable - cluster.silent), now_ms)
-        previous, self._step_sizes = self._step_sizes, sizes
-        copies, self._step_copies = self._step_copies, {}
+        previous = self._step_sizes
+        self._step_sizes = sizes
+        copies = self._step_copies
+        self._step_copies = {}
         auto = state.throttle.auto
         if previous is None or auto is None:
             return state

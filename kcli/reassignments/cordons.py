@@ -18,7 +18,8 @@ from kcli.reassignments import queries
 # This is metadata.version 4.3-IV0.
 FIRST_LEVEL_WITH_CORDONS = 30
 # Apache Kafka confirms the change of a cordon before its broker has applied it, and has told the controller.
-LIFT_TIMEOUT_S, LIFT_POLL_S = 5.0, 0.05
+LIFT_TIMEOUT_S = 5.0
+LIFT_POLL_S = 0.05
 
 
 class CordonChange(NamedTuple):
@@ -59,7 +60,8 @@ def additions(admin: Admin, requested: Cordons) -> list[CordonChange]:
     current = cordoned_log_dirs(admin, brokers)
     changes = []
     for broker in brokers:
-        before, paths = current.get(broker, ()), requested[broker]
+        before = current.get(broker, ())
+        paths = requested[broker]
         after = (ALL_LOG_DIRS,) if ALL_LOG_DIRS in (*before, *paths) else tuple(dict.fromkeys((*before, *paths)))
         if after != before:
             changes.append(CordonChange(broker, before, after))

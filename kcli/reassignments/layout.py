@@ -19,7 +19,8 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
 
     window_ms  the time over which write rates are measured; None: leave them unknown, which saves time
     """
-    cluster, topics = admin.describe_cluster(), admin.describe_topics()
+    cluster = admin.describe_cluster()
+    topics = admin.describe_topics()
     require_replicas(topics, "kcli cannot plan a reassignment")
     log_dirs = queries.describe_log_dirs(admin, [broker.id for broker in cluster.brokers])
     partitions = {

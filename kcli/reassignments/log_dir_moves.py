@@ -39,7 +39,8 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
 
     Raises PlainFailure: some moves have not started in time; Failure: a broker refuses.
     """
-    pending, deadline = dict(moves), time.monotonic() + timeout_ms / 1000
+    pending = dict(moves)
+    deadline = time.monotonic() + timeout_ms / 1000
     while True:
         started = {}
         for broker in sorted({replica.broker for replica in pending}):

@@ -23,7 +23,8 @@ WINDOW_MS = 3_600_000
 SAMPLE_MS = 2000
 # Timestamps are trusted if the newest one of a growing log is at most this old.
 MAX_TIMESTAMP_AGE_MS = 60_000
-CLEANUP_POLICY, REMOTE_STORAGE = "cleanup.policy", "remote.storage.enable"
+CLEANUP_POLICY = "cleanup.policy"
+REMOTE_STORAGE = "remote.storage.enable"
 
 
 def write_rates(
@@ -100,7 +101,8 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
     ends = _positions(admin, dict.fromkeys(leaders, LATEST))
     samples = {}
     for broker in sorted({leaders[key] for key in ends}):
-        directories, now_ms = queries.describe_log_dirs(admin, [broker])[broker], options.now_ms()
+        directories = queries.describe_log_dirs(admin, [broker])[broker]
+        now_ms = options.now_ms()
         for stored in (stored for directory in directories or () for stored in directory.replicas):
             key = stored.key
             if key in ends and leaders[key] == broker and not stored.future:

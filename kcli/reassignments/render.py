@@ -170,7 +170,8 @@ def _status(status: MoveStatus) -> str:
 
 
 def _log_dir_status(status: DirectoryMoveStatus) -> str:
-    partition, broker = f"{status.topic}-{status.partition}", status.broker
+    partition = f"{status.topic}-{status.partition}"
+    broker = status.broker
     return {
         "completed": f"Reassignment of replica {partition}-{broker} completed successfully.",
         "in progress": f"Reassignment of replica {partition}-{broker} is still in progress.",

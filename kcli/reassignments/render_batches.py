@@ -11,7 +11,8 @@ from kcli.reassignments.render_preview import amount_to_copy
 from kcli.text.tables import table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
 
-BAR_WIDTH, MIN_BAR_WIDTH = 30, 10
+BAR_WIDTH = 30
+MIN_BAR_WIDTH = 10
 MAX_NAMED = 10  # partitions in a line
 MAX_ROWS = 20  # of a table or message with a line for each partition
 
@@ -30,7 +31,8 @@ def skipped(keys: Sequence[TopicPartition]) -> tuple[str, ...]:
 
 def moves(title: str, rows: Sequence[ReplicaMove]) -> str:
     """The present and the new replicas of each partition. `title` says what the plan is for."""
-    new_replicas, size = sum(row.new_replicas for row in rows), sum(row.copies * (row.size or 0) for row in rows)
+    new_replicas = sum(row.new_replicas for row in rows)
+    size = sum(row.copies * (row.size or 0) for row in rows)
     unknown = sum(row.size is None and row.copies > 0 for row in rows)
     to_copy = amount_to_copy(size, unknown)
     counts = f"{count_of(len(rows), 'partition')} to change, {count_of(new_replicas, 'new replica')}"

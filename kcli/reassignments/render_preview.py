@@ -17,7 +17,8 @@ NO_BREAK = "\N{NO-BREAK SPACE}"
 MAX_BAR_WIDTH = 12
 MAX_LABEL_WIDTH = 16
 # A larger cluster is summed up by rack, and only the brokers that change most are shown.
-MAX_BROKERS, MOST_CHANGED = 20, 5
+MAX_BROKERS = 20
+MOST_CHANGED = 5
 DRY_RUN = (
     "Nothing has been changed: this was a dry run. --execute applies the plan;\n"
     "--plan-file FILE saves it for 'reassign apply'."
@@ -57,7 +58,8 @@ def _wrapped(sentence: str) -> list[str]:
 
 def _costs(title: str, effects: MovePreview, unknown_sizes: int, throttle: int | None) -> list[str]:
     """One sentence, whose lines break only between its parts."""
-    partitions, replicas = count_of(effects.partitions, "partition"), count_of(effects.replicas, "new replica")
+    partitions = count_of(effects.partitions, "partition")
+    replicas = count_of(effects.replicas, "new replica")
     parts = [f"{partitions} to change", replicas, amount_to_copy(effects.size, unknown_sizes)]
     if effects.seconds is not None and throttle is not None:
         parts.append(f"at least {format_duration(effects.seconds)} at {format_size(throttle)}/s")
@@ -66,7 +68,8 @@ def _costs(title: str, effects: MovePreview, unknown_sizes: int, throttle: int |
 
 
 def _copies_of_unknown_size(comparison: Comparison) -> int:
-    before, after = comparison.before.layout, comparison.after.layout
+    before = comparison.before.layout
+    after = comparison.after.layout
     unknown = before.partitions.keys() - before.sizes.keys()
     return sum(not {*after.partitions[key]} <= {*before.partitions[key]} for key in unknown)
 
@@ -89,9 +92,11 @@ def _busiest_receiver(effects: MovePreview) -> list[str]:
 
 def _picture(comparison: Comparison) -> list[str]:
     """The table with the widest bars that fit. In a balanced cluster, the bars of a column are equally long."""
-    layout, groups = comparison.before.layout, _groups(comparison)
+    layout = comparison.before.layout
+    groups = _groups(comparison)
     has_capacities = all(broker in layout.disks and layout.disks[broker].capacity for broker in layout.brokers)
-    rows, levels = list[tuple[str, str, Weight]](), list[tuple[float, float, float]]()
+    rows = list[tuple[str, str, Weight]]()
+    levels = list[tuple[float, float, float]]()
     for labels, brokers in groups:
         capacity = sum(layout.disks[broker].capacity if has_capacities else 1 for broker in brokers)
         for label, moment, balance in zip(labels, comparison._fields, comparison, strict=True):
@@ -144,7 +149,8 @@ def _groups(comparison: Comparison) -> list[_Group]:
     by_name: Mapping[str, list[int]] = racks if len(racks) <= MAX_BROKERS else {count_of(len(racks), "rack"): brokers}
 
     def change(broker: int) -> tuple[int, int, int]:
-        before, after = comparison.before.weights[broker], comparison.after.weights[broker]
+        before = comparison.before.weights[broker]
+        after = comparison.after.weights[broker]
         size_change = abs((after.size or 0) - (before.size or 0))
         return size_change, abs(after.replicas - before.replicas), abs(after.leaders - before.leaders)
 
@@ -155,7 +161,8 @@ def _groups(comparison: Comparison) -> list[_Group]:
 
 def _measures(balance: Balance) -> dict[str, float | None]:
     """The measures of MEASURES; None where nothing is known to calculate one from."""
-    layout, skew = balance.layout, balance.skew
+    layout = balance.layout
+    skew = balance.skew
     if skew is None:
         return dict.fromkeys(MEASURES)
     return {

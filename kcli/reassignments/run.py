@@ -126,7 +126,8 @@ class Run:
             self._release_throttles()
 
     def _report(self, former: RunState, cluster: Observation) -> None:
-        state, waits = self.state, self.decision.waits
+        state = self.state
+        waits = self.decision.waits
         lines = [render_batches.waiting(wait, waits[wait]) for wait in waits if wait not in self._reported_waits]
         self._reported_waits = {*waits}
         if state.throttle.fixed_rate != former.throttle.fixed_rate or state.throttle.auto != former.throttle.auto:
@@ -179,7 +180,8 @@ class Run:
         if self._watch:
             keys = [start.copy.key for start in starts]
             print_message(render_batches.submitted(keys, len(self.decision.waiting) - len(keys)))
-        had_changed_replicas, self.has_changed_replicas = self.has_changed_replicas, True
+        had_changed_replicas = self.has_changed_replicas
+        self.has_changed_replicas = True
         sent = {start.copy.key: Submission(start.copy.relocating, is_confirmed=False) for start in starts}
         self.state = self.state.after_sending(sent)
         responses = self._request_directories(starts)

@@ -49,7 +49,8 @@ class _Damage(Exception):
 
     def __init__(self, at: int, reason: str, *, torn: bool = False) -> None:
         super().__init__(reason)
-        self.at, self.torn = at, torn
+        self.at = at
+        self.torn = torn
 
 
 def load_file(path: str) -> LoadedImage:
@@ -204,14 +205,16 @@ class _Reading:
             case EndTransactionRecord():
                 self._before_transaction = None
             case AbortTransactionRecord() if self._before_transaction is not None:
-                self._delta, self._before_transaction = Delta(self._before_transaction), None
+                self._delta = Delta(self._before_transaction)
+                self._before_transaction = None
             case _:
                 self._delta.replay(record)
 
 
 def _batches(file: BinaryIO) -> Iterator[tuple[int, batch.Header, bytes]]:
     """Yield (position, header, bytes) of each batch, up to the current end of the file. Raises _Damage."""
-    at, size = 0, os.fstat(file.fileno()).st_size
+    at = 0
+    size = os.fstat(file.fileno()).st_size
     while at < size:
         start = file.read(batch.HEADER_SIZE)
         if len(start) < batch.HEADER_SIZE:

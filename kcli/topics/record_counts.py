@@ -23,7 +23,9 @@ def count_records_before(admin: Admin, times_ms: Mapping[str, int]) -> dict[str,
     positions = admin.list_offsets(times)
     counts = dict.fromkeys((topic.name for topic in topics), 0)
     for key in times:
-        start, end, position = starts[key], ends[key], positions[key]
+        start = starts[key]
+        end = ends[key]
+        position = positions[key]
         if isinstance(start, Refused) or isinstance(end, Refused) or isinstance(position, Refused):
             counts.pop(key[0], None)
         elif key[0] in counts:

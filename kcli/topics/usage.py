@@ -79,7 +79,8 @@ def _sample_keys(admin: Admin, topics: Sequence[Topic]) -> list[str]:
     for topic in topics:
         places = []
         for key in (TopicPartition(topic.name, partition.id) for partition in topic.partitions):
-            start, end = starts[key], ends[key]
+            start = starts[key]
+            end = ends[key]
             if isinstance(start, LogPosition) and isinstance(end, LogPosition) and start.offset < end.offset:
                 # The last offset may be the marker of a transaction.
                 places.append((key, max(start.offset, end.offset - 2)))

@@ -13,7 +13,8 @@ class Run:
     """Consecutive fixed-size values, as (format, expression). The zero byte `x` has no expression."""
 
     def __init__(self, source: Source, out: str) -> None:
-        self.source, self.out = source, out
+        self.source = source
+        self.out = out
         self.items: list[tuple[str, str | None]] = []
 
     def flush(self, depth: int) -> None:
@@ -56,7 +57,8 @@ def _struct(source: Source, struct: Struct, message: str, out: str, depth: int) 
 
 def _tags(source: Source, struct: Struct, message: str, out: str, depth: int) -> None:
     """Generate code for tagged fields. Each is encoded separately, as its size and the number of fields come first."""
-    tags, part = source.fresh("g"), source.fresh("o")
+    tags = source.fresh("g")
+    part = source.fresh("o")
     conditions = [f"({_differs(source, field, f'{message}.{field.name}')})" for field in struct.tagged]
     source.add(depth, f"if not ({' or '.join(conditions)}):", f"    {out}.append(0)", "else:")
     depth += 1
@@ -173,7 +175,8 @@ def _numbers(source: Source, kind: str, value: str, run: Run, compact: bool, dep
 
 
 def _records(source: Source, value: str, run: Run, compact: bool, depth: int) -> None:
-    size, part = source.fresh("n"), source.fresh("p")
+    size = source.fresh("n")
+    part = source.fresh("p")
     source.add(depth, f"if isinstance({value}, list): {size} = sum(map(len, {value}))")
     source.add(depth, f"else: {size}, {value} = len({value}), ({value},)")
     _length(run, size, compact, "i", depth)

@@ -14,7 +14,8 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.schema import Rows
 
-CODES, MESSAGE = ("error_code", "partition_error_code"), "error_message"
+CODES = ("error_code", "partition_error_code")
+MESSAGE = "error_message"
 # Fields that have different names in requests and responses.
 ALIASES = {"topic": "name", "topic_name": "name", "user": "name", "partition": "index", "partition_index": "index",
            "partition_id": "index"}  # fmt: skip
@@ -82,7 +83,8 @@ def _echo(
         alias = ALIASES.get(field.name, field.name)
         if alias in KEYS and alias in row:
             setattr(response_row, field.name, row[alias])
-    code_field, rows = _code(module.SCHEMA, struct, version), _coded_rows(module.SCHEMA, struct, version)
+    code_field = _code(module.SCHEMA, struct, version)
+    rows = _coded_rows(module.SCHEMA, struct, version)
     if code_field is not None and not (innermost and rows and row["rows"]):
         _set_error(response_row, code_field, code, message)
         return response_row

@@ -49,7 +49,8 @@ def rest_of_uvarint(buffer: Buffer, at: int, first: int) -> tuple[int, int]:
     """
     if buffer[at] < 128:  # up to 16 KB, as most batches
         return first & 127 | buffer[at] << 7, at + 1
-    value, shift = first & 127, 7
+    value = first & 127
+    shift = 7
     while True:
         byte = buffer[at]
         at += 1

@@ -69,7 +69,8 @@ def parse(text: str | bytes) -> list[Property]:
         assert split is not None, "every part may be empty"
         name, value = split.groups()
         if "\\" in logical:
-            name, value = _unescaped(name, line), _unescaped(value, line)
+            name = _unescaped(name, line)
+            value = _unescaped(value, line)
         rows.append(Property(name, value, line, read_as))
     return rows
 
@@ -133,7 +134,8 @@ def _reading(line: str) -> tuple[str, str]:
 
 def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
     """Lines that are not empty or comments, with continuation lines joined, and the number of their first line."""
-    first_number, joined = 0, ""
+    first_number = 0
+    joined = ""
     for number, raw in enumerate(re.split(r"\r\n|\r|\n", text), 1):
         line = raw.lstrip(" \t\f")
         if not joined:

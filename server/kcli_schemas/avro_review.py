@@ -79,7 +79,8 @@ def changed_meanings(old: AvroTypes, new: AvroTypes) -> Iterator[str]:
 
     def compare(old_schema: object, new_schema: object, path: str) -> Iterator[str]:
         for old_type, new_type in _pairs(old.branches(old_schema), new.branches(new_schema)):
-            old_meaning, new_meaning = _meaning(old_type), _meaning(new_type)
+            old_meaning = _meaning(old_type)
+            new_meaning = _meaning(new_type)
             if old_meaning and new_meaning and old_meaning != new_meaning:
                 yield (
                     f"{f'The field {path}' if path else 'The schema'} changes from {old_meaning} to {new_meaning}. "

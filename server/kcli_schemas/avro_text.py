@@ -75,7 +75,9 @@ class _Writer:
     """Methods get the namespace of the enclosing type. Types are kept by their full names."""
 
     def __init__(self, schema: object, layout: Layout, imported_types: Mapping[str, Attributes]) -> None:
-        self._schema, self._layout, self._imported_types = schema, layout, imported_types
+        self._schema = schema
+        self._layout = layout
+        self._imported_types = imported_types
         self.defined_types: dict[str, Attributes] = {}
         # A type may be used before its definition. It is then defined at that place, and only named at the later one.
         self._definitions = dict(_definitions(schema, ""))

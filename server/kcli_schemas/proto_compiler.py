@@ -156,7 +156,9 @@ def _run_protoc(
     retains_options: bool,
 ) -> list[FileDescriptorProto]:
     """The descriptors of the file `name` and of its imports; it is the last."""
-    sources, given, result = scratch / "sources", scratch / "given", scratch / "result"
+    sources = scratch / "sources"
+    given = scratch / "given"
+    result = scratch / "result"
     sources.mkdir()
     for path, text in texts.items():
         _write_source(sources, path, text)

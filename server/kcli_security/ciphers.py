@@ -16,10 +16,8 @@ SETTING = "ssl.cipher.suites"
 def choose(context: ssl.SSLContext, text: str) -> None:
     """Enable the cipher suites in a comma-separated list. Raises SecurityError."""
     names = [name.strip() for name in text.split(",") if name.strip()]
-    tls_1_3, tls_1_2 = (
-        {name for name in names if name in OF_TLS_1_3},
-        [name for name in names if name not in OF_TLS_1_3],
-    )
+    tls_1_3 = {name for name in names if name in OF_TLS_1_3}
+    tls_1_2 = [name for name in names if name not in OF_TLS_1_3]
     if not names:
         return
     if not tls_1_3:

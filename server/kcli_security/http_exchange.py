@@ -123,7 +123,8 @@ class _Received(io.RawIOBase):
     """The bytes that a connection receives before the deadline."""
 
     def __init__(self, deadline: float, connection: socket.socket) -> None:
-        self._deadline, self._connection = deadline, connection
+        self._deadline = deadline
+        self._connection = connection
         self._file = connection.makefile("rb", buffering=0)
 
     def makefile(self, mode: str) -> io.BufferedReader:

@@ -13,8 +13,10 @@ import struct
 from collections.abc import Iterator
 from typing import NamedTuple
 
-JKS, JCEKS = b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce"
-_KEY, _TRUSTED = 1, 2
+JKS = b"\xfe\xed\xfe\xed"
+JCEKS = b"\xce\xce\xce\xce"
+_KEY = 1
+_TRUSTED = 2
 _SALT = _DIGEST = 20
 _WHITENER = b"Mighty Aphrodite"
 _MASKED = bytes.fromhex("2b060104012a02110101")  # 1.3.6.1.4.1.42.2.17.1.1
@@ -47,7 +49,8 @@ class Store(NamedTuple):
 
 def read(data: bytes, password: str | None) -> Store:
     """Read a store. Without a password its digest is not checked, as in Java. Raises Damaged, WrongPassword."""
-    body, digest = data[:-_DIGEST], data[-_DIGEST:]
+    body = data[:-_DIGEST]
+    digest = data[-_DIGEST:]
     if password is not None:
         expected = hashlib.sha1(_text(password) + _WHITENER + body, usedforsecurity=False).digest()
         if not hmac.compare_digest(expected, digest):
@@ -76,8 +79,11 @@ def private_key(key: Key, password: str) -> bytes:
 
 
 def _unmasked(content: bytes, password: str) -> bytes:
-    stream, masked, check = content[:_SALT], content[_SALT:-_DIGEST], content[-_DIGEST:]
-    secret, plain = _text(password), bytearray()
+    stream = content[:_SALT]
+    masked = content[_SALT:-_DIGEST]
+    check = content[-_DIGEST:]
+    secret = _text(password)
+    plain = bytearray()
     for start in range(0, len(masked), _DIGEST):
         stream = hashlib.sha1(secret + stream, usedforsecurity=False).digest()
         plain += bytes(a ^ b for a, b in zip(masked[start : start + _DIGEST], stream, strict=False))
@@ -97,7 +103,8 @@ def _decrypted(content: bytes, password: str, salt: bytes, iterations: int) -> b
 
     if len(salt) != 8 or not 0 < iterations <= MAX_ITERATIONS or not content or len(content) % 8:
         raise IndexError
-    first, second = salt[:4], salt[4:]
+    first = salt[:4]
+    second = salt[4:]
     if first == second:  # Java's code is meant to reverse it, but does this
         first = bytes((first[3], first[0], first[1], first[3]))
     derived = b""
@@ -117,7 +124,9 @@ def _entries(body: bytes) -> Store:
     magic, version, count = struct.unpack_from(">4sII", body)
     if magic not in (JKS, JCEKS) or version not in (1, 2):
         raise Damaged(f"its version is {version}")
-    trusted, keys, at = list[bytes](), list[Key](), 12
+    trusted = list[bytes]()
+    keys = list[Key]()
+    at = 12
     for _ in range(count):
         (tag, alias) = struct.unpack_from(">IH", body, at)
         at += 6 + alias + 8  # the name, the date
@@ -127,7 +136,8 @@ def _entries(body: bytes) -> Store:
         elif tag == _KEY:
             protected, at = _sized(body, at)
             (length,) = struct.unpack_from(">I", body, at)
-            at, chain = at + 4, list[bytes]()
+            at = at + 4
+            chain = list[bytes]()
             for _ in range(length):
                 certificate, at = _certificate(body, at, version)
                 chain.append(certificate)
@@ -154,7 +164,8 @@ def _values(der: bytes) -> Iterator[tuple[int, bytes]]:
     """The consecutive values in DER, each with its tag. Raises IndexError: the last one is incomplete."""
     at = 0
     while at < len(der):
-        tag, length = der[at], der[at + 1]
+        tag = der[at]
+        length = der[at + 1]
         at += 2
         if length & 0x80:
             at, length = at + (length & 0x7F), int.from_bytes(der[at : at + (length & 0x7F)])

@@ -30,7 +30,8 @@ def conversation(mechanism: str, options: Mapping[str, str], settings: Mapping[s
             "sasl.jaas.config has no username and password",
             'For example: sasl.jaas.config=...ScramLoginModule required username="ann" password="secret";',
         )
-    user, password = options["username"], options["password"]
+    user = options["username"]
+    password = options["password"]
     if mechanism == "PLAIN":
         return _plain(user, password)
     token = options.get("tokenauth", "").lower() == "true"

@@ -12,7 +12,8 @@ from kcli_security.security_error import SecurityError
 
 MECHANISM = "OAUTHBEARER"
 END = b"\x01"  # ends each part of a message; alone, it is the client's response to a refusal
-_NAME, _VALUE = re.compile(r"[A-Za-z]+"), re.compile(r"[\x21-\x7e \t\r\n]+")
+_NAME = re.compile(r"[A-Za-z]+")
+_VALUE = re.compile(r"[\x21-\x7e \t\r\n]+")
 _TOKEN = re.compile(r"[-_~+/.a-zA-Z0-9]++=*")  # RFC 6750, 2.1
 _AUTH = re.compile(rf"bearer +({_TOKEN.pattern})", re.IGNORECASE)
 _HEADER = re.compile(r"n,(?:a=((?:[^=,]++|=2C|=3D)++))?,")

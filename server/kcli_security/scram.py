@@ -14,7 +14,10 @@ from kcli_security.security_error import SecurityError
 
 MECHANISMS = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 NUMBERS = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}  # in records and requests
-MIN_ITERATIONS, MAX_ITERATIONS = 4096, 16_384  # that Kafka accepts for a new password
+# The range that Kafka accepts for a new password.
+MIN_ITERATIONS = 4096
+MAX_ITERATIONS = 16_384
+
 MAX_CLIENT_ITERATIONS = 1_000_000  # a client refuses more, to limit its work
 
 Conversation = Generator[bytes, bytes, None]
@@ -111,7 +114,8 @@ class Challenge:
     def verify(self, message: bytes) -> bytes:
         """Check the client's second message, and return the final response. Raises LoginRefused."""
         without_proof, _, proof = _text(message).rpartition(",p=")
-        parts, signed = _parts(without_proof), f"{self._signed},{without_proof}".encode()
+        parts = _parts(without_proof)
+        signed = f"{self._signed},{without_proof}".encode()
         signature = _mac(self._algorithm, self.credential.stored_key, signed)
         try:
             claimed = base64.b64decode(proof, validate=True)
@@ -146,11 +150,24 @@ def challenge(algorithm: str, message: bytes, find: Callable[[str, bool], Creden
         raise LoginRefused("its first message is not SCRAM without channel binding")
     if authzid not in ("", f"a={parts['n']}"):
         raise LoginRefused("its authorization id differs from its username", OTHER_IDENTITY)
-    user, token = parts["n"].replace("=2C", ",").replace("=3D", "="), parts.get("tokenauth") == "true"
-    credential, full_nonce = find(user, token), parts["r"] + nonce
+    user = parts["n"].replace("=2C", ",").replace("=3D", "=")
+    token = parts.get("tokenauth") == "true"
+    credential = find(user, token)
+    full_nonce = parts["r"] + nonce
     answer = f"r={full_nonce},s={base64.b64encode(credential.salt).decode()},i={credential.iterations}"
-    header, signed = f"{flag},{authzid},", f"{first},{answer}"
-    return Challenge(user, token, answer.encode(), credential, algorithm, header, parts["r"], full_nonce, signed)
+    header = f"{flag},{authzid},"
+    signed = f"{first},{answer}"
+    return Challenge(
+        user=user,
+        token=token,
+        answer=answer.encode(),
+        credential=credential,
+        _algorithm=algorithm,
+        _header=header,
+        _client_nonce=parts["r"],
+        _nonce=full_nonce,
+        _signed=signed,
+    )
 
 
 def _mac(algorithm: str, key: bytes, text: bytes) -> bytes:

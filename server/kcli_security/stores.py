@@ -158,7 +158,8 @@ def _chain(store: Any) -> Sequence[Any]:
     """The certificate chain of the key, in order. The store may have the certificates in any order."""
     if store.cert is None:
         return []
-    chain, others = [store.cert.certificate], [certificate.certificate for certificate in store.additional_certs]
+    chain = [store.cert.certificate]
+    others = [certificate.certificate for certificate in store.additional_certs]
     while others:
         issuer = next((certificate for certificate in others if certificate.subject == chain[-1].issuer), None)
         if issuer is None or issuer in chain:
@@ -178,7 +179,8 @@ def _jks_identity(path: str, data: bytes, password: str | None, key_password: st
     store = _java(path, lambda: jks.read(data, password), "ssl.keystore.password")
     if not store.keys:
         return Identity("", "")
-    key, secret = store.keys[0], password if key_password is None else key_password
+    key = store.keys[0]
+    secret = password if key_password is None else key_password
     if secret is None:
         raise _locked(path, "ssl.key.password")
     plain = _java(path, lambda: jks.private_key(key, secret), "ssl.key.password")

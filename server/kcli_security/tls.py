@@ -16,7 +16,8 @@ from kcli_security.security_error import SecurityError
 
 VERSIONS = ("TLSv1.2", "TLSv1.3")
 CLIENT_AUTH = {"none": ssl.CERT_NONE, "requested": ssl.CERT_OPTIONAL, "required": ssl.CERT_REQUIRED}
-CERTIFICATES, IDENTIFICATION = "ssl.truststore.certificates", "ssl.endpoint.identification.algorithm"
+CERTIFICATES = "ssl.truststore.certificates"
+IDENTIFICATION = "ssl.endpoint.identification.algorithm"
 STORES = ("JKS", "JCEKS", "PKCS12", "PEM")  # accepted values; the format is determined by the file's content
 # Like Java, accept all certificates of the authorities in the settings, even with keys of 1,024 bits or SHA-1
 # signatures, which old installations have. OpenSSL only accepts them at its security level 0. The ciphers are Python's
@@ -50,7 +51,8 @@ class _Handshake(ssl.SSLObject):
 
 
 _QUIET = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)  # ends the calls of `_on_handshake_message` after the handshake
-_HANDSHAKE, _CERTIFICATE = 22, 11
+_HANDSHAKE = 22
+_CERTIFICATE = 11
 
 
 def _on_handshake_message(
@@ -193,7 +195,8 @@ def _versions(settings: Mapping[str, str]) -> list[str]:
 
 def _trusted(settings: Mapping[str, str]) -> str | None:
     """The trusted certificates as PEM text, or None for those of the system."""
-    text, path = settings.get(CERTIFICATES), settings.get("ssl.truststore.location")
+    text = settings.get(CERTIFICATES)
+    path = settings.get("ssl.truststore.location")
     if text:
         certificates = stores.certificates(text)
         if not certificates:
@@ -204,7 +207,8 @@ def _trusted(settings: Mapping[str, str]) -> str | None:
 
 def _identity(settings: Mapping[str, str]) -> stores.Identity | None:
     """The private key and certificates of this client or listener; None if there are none."""
-    key, chain = settings.get("ssl.keystore.key"), settings.get("ssl.keystore.certificate.chain")
+    key = settings.get("ssl.keystore.key")
+    chain = settings.get("ssl.keystore.certificate.chain")
     if key or chain:
         result = stores.Identity(stores.private_key(key or ""), stores.certificates(chain or ""))
         if not result.key or not result.chain:
@@ -212,7 +216,8 @@ def _identity(settings: Mapping[str, str]) -> stores.Identity | None:
             raise SecurityError(f"{missing} contains no PEM data", "Both a key and its certificates are needed.")
         return result
     path = settings.get("ssl.keystore.location")
-    password, key_password = settings.get("ssl.keystore.password"), settings.get("ssl.key.password")
+    password = settings.get("ssl.keystore.password")
+    key_password = settings.get("ssl.key.password")
     return stores.identity(path, password, key_password) if path else None
 
 

@@ -53,7 +53,8 @@ class TokenEndpoint(NamedTuple):
 
     def _body(self, request: Request) -> bytes:
         context = tls.client_context(self.trust) if scheme(self.url) == "https" else None
-        last_s, pause_s = time.monotonic() + self.backoff_max_ms / 1000, self.backoff_ms / 1000
+        last_s = time.monotonic() + self.backoff_max_ms / 1000
+        pause_s = self.backoff_ms / 1000
         while True:
             try:
                 response = http_exchange.send_request(request, self.timeout_s, context)

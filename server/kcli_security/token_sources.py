@@ -23,8 +23,10 @@ from kcli_security.token_endpoint import TIMEOUT_S, Token, TokenEndpoint, parse_
 
 Texts = Mapping[str, str]
 Source = Callable[[], Token]
-HANDLER, RETRIEVER = "sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.retriever.class"
-ENDPOINT, SCOPE = "sasl.oauthbearer.token.endpoint.url", "sasl.oauthbearer.scope"
+HANDLER = "sasl.login.callback.handler.class"
+RETRIEVER = "sasl.oauthbearer.jwt.retriever.class"
+ENDPOINT = "sasl.oauthbearer.token.endpoint.url"
+SCOPE = "sasl.oauthbearer.scope"
 CLIENT_ID = "sasl.oauthbearer.client.credentials.client.id"
 CLIENT_SECRET = "sasl.oauthbearer.client.credentials.client.secret"
 KAFKAS = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
@@ -140,7 +142,8 @@ def _claim(option: str, kind: str, text: str) -> object:
 
 def _kafka_source(settings: Texts, options: Texts) -> Source:
     """Kafka's handler has several retrievers. By default, the URL determines which one is used."""
-    url, retriever = settings.get(ENDPOINT, ""), settings.get(RETRIEVER, "DefaultJwtRetriever").rpartition(".")[2]
+    url = settings.get(ENDPOINT, "")
+    retriever = settings.get(RETRIEVER, "DefaultJwtRetriever").rpartition(".")[2]
     if not url:
         raise SecurityError(f"{ENDPOINT} is not set", "It is the URL of the authorization server, or of a file.")
     is_file = scheme(url) == "file"
@@ -155,12 +158,14 @@ def _kafka_source(settings: Texts, options: Texts) -> Source:
         raise SecurityError(
             f"{RETRIEVER}={settings[RETRIEVER]} cannot be loaded here", f"Choose one of Kafka's: {supported}."
         )
-    client_id, scope = settings.get(CLIENT_ID, options.get("clientId")), settings.get(SCOPE, options.get("scope"))
+    client_id = settings.get(CLIENT_ID, options.get("clientId"))
+    scope = settings.get(SCOPE, options.get("scope"))
     if assertions.is_set(settings):
         return _by_assertion(endpoint, settings, client_id, scope)
     secret = settings.get(CLIENT_SECRET, options.get("clientSecret"))
     if settings.get("sasl.oauthbearer.header.urlencode", "false").lower() == "true":
-        client_id, secret = quote_plus(client_id or ""), quote_plus(secret or "")
+        client_id = quote_plus(client_id or "")
+        secret = quote_plus(secret or "")
     return _by_secret(endpoint, client_id, secret, scope, 'clientId="..." clientSecret')
 
 
@@ -172,7 +177,8 @@ def _strimzi_source(settings: Texts, options: Texts) -> Source:
     if not url:
         raise SecurityError("sasl.jaas.config has neither oauth.token.endpoint.uri nor oauth.access.token")
     trust = {name.removeprefix("oauth."): text for name, text in options.items() if name.startswith("oauth.ssl.")}
-    endpoint, client_id = _endpoint(settings, url, trust), options.get("oauth.client.id")
+    endpoint = _endpoint(settings, url, trust)
+    client_id = options.get("oauth.client.id")
     secret = options.get("oauth.client.secret")
     if refresh := options.get("oauth.refresh.token"):
         form = {"grant_type": "refresh_token", "refresh_token": refresh, "client_id": client_id or ""}

@@ -134,7 +134,11 @@ class _Options(NamedTuple):
 def _arguments(arguments: Sequence[str]) -> _Options:
     """Parse the server's command line. Raises ConfigError."""
     rest = list(arguments)
-    path, overrides, folder, ready, wait_for = None, {}, None, None, None
+    path = None
+    overrides = {}
+    folder = None
+    ready = None
+    wait_for = None
     while rest:
         word = rest.pop(0)
         if word == "--override" and rest and "=" in rest[0]:
@@ -197,7 +201,8 @@ def _run(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
 
 
 async def _serve(config: NodeConfig, disk: Disk, options: _Options) -> str | None:
-    workers, (connections, files) = SystemWorkers(disk), divide_open_files()
+    workers = SystemWorkers(disk)
+    (connections, files) = divide_open_files()
     local = None if options.folder is None else ControlledNode(options.folder, TcpNetwork())
     try:
         node = Node(
@@ -226,7 +231,8 @@ async def _run_node(node: Node, config: NodeConfig, ready: int | None, local: Co
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stop.set)
-    stopped, starting = asyncio.ensure_future(stop.wait()), asyncio.ensure_future(node.start())
+    stopped = asyncio.ensure_future(stop.wait())
+    starting = asyncio.ensure_future(node.start())
     await asyncio.wait((stopped, starting), timeout=ELECTION_S, return_when=asyncio.FIRST_COMPLETED)
     if ready is not None and not starting.done() and node.needs_others:
         _notify_parent(ready, b"waits\n")

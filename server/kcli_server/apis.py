@@ -24,7 +24,10 @@ from kcli_server.broker.broker import Broker
 from kcli_server.net.service import Bytes
 from kcli_server.request_context import RequestContext
 
-BROKER, CONTROLLER = 1, 2  # the planes: whose listeners an API is served on
+# The planes: whose listeners serve an API.
+BROKER = 1
+CONTROLLER = 2
+
 BOTH = BROKER | CONTROLLER
 
 
@@ -204,7 +207,9 @@ class Route:
     takes_turns: bool = False  # each request needs a task, so only some begin in one turn of the loop
 
     def encode(self, correlation_id: int, response: Any) -> Bytes:
-        key, version, header_version = self.api.key, self.version, self.response_header_version
+        key = self.api.key
+        version = self.version
+        header_version = self.response_header_version
         if key in (ApiKey.FETCH, ApiKey.SHARE_FETCH):  # their records are sent as they are in the log
             pieces = wire.encode_response_pieces(key, version, response)
             # A response without records is one piece, which is cheaper to send than two.
@@ -220,9 +225,11 @@ def route(plane: int, key: int, version: int) -> Route | None:
     api = TABLE.get(key)
     if api is None or not api.planes & plane or not api.versions[0] <= version <= api.versions[1]:
         return None
-    name, rights = api.handler, api.rights
+    name = api.handler
+    rights = api.rights
     if plane == CONTROLLER and api.controller_handler is not None:
-        name, rights = api.controller_handler, cluster_rules.nodes_only
+        name = api.controller_handler
+        rights = cluster_rules.nodes_only
     handler = import_module(f"kcli_server.handlers.{name}")
     header_version = wire.header_versions(key, version)[1]
     forwarded = api.forwarded and plane == BROKER and not api.shared

@@ -35,7 +35,10 @@ from kcli_server.security.sasl_mechanisms import AuthenticatedUser, Bearer, Gssa
 
 LOG_IN_SECONDS = 60  # from the connection to the end of its log-in
 MIN_REPEAT_MS = 1_000  # between two log-ins of a connection
-FIRST_TIME, REPEATED = "during authentication", "during re-authentication"  # in messages to clients
+# Parts of messages to clients.
+FIRST_TIME = "during authentication"
+REPEATED = "during re-authentication"
+
 SIZE = Struct(">i")
 # Encodes a response: the mechanism's message, an error message, and the lifetime of the log-in in ms.
 EncodeResponse = Callable[[bytes, str | None, int], Bytes]
@@ -92,7 +95,8 @@ class LogIn:
         self._peer = peer
         self.client = client
         self._session = session
-        self._clock, self._rng = broker.clock, broker.rng
+        self._clock = broker.clock
+        self._rng = broker.rng
         self._has_asked_versions = self.without_headers = False
         self._current: tuple[str, Mechanism] | None = None
         self._logged_in_as: tuple[str, str] | None = None  # mechanism and principal, once logged in
@@ -148,7 +152,8 @@ class LogIn:
             return self._session(frame)
         try:
             header, at = decode_request_header(frame, 0)
-            version, correlation_id = header.version, header.correlation_id
+            version = header.version
+            correlation_id = header.correlation_id
             route = apis.route(apis.BROKER, key, version)
             if route is None or (key != ApiKey.SASL_HANDSHAKE and self._current is None):
                 raise Disconnect(f"a request with api key {key} before authentication")
@@ -240,9 +245,12 @@ class LogIn:
         self._count(Outcome.SUCCEEDED if self._logged_in_as is None else Outcome.REPEATED)
         self._timer.cancel()
         self._peer.limit_frames(None)
-        self.client.principal, self.client.authenticated_by_token = f"User:{user.name}", user.by_token
+        self.client.principal = f"User:{user.name}"
+        self.client.authenticated_by_token = user.by_token
         self._session.forget()
-        self._logged_in_as, self._current, self.without_headers = (mechanism, user.name), None, False
+        self._logged_in_as = (mechanism, user.name)
+        self._current = None
+        self.without_headers = False
         remaining_ms = max(user.expires_ms - self._clock.timestamp_ms(), 1) if user.expires_ms else 0
         lifetime_ms = min(filter(None, (self._access.mechanisms[mechanism], remaining_ms)), default=0)
         self._expires_ms = self._clock.now_ms() + lifetime_ms if lifetime_ms else 0

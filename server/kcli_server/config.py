@@ -24,7 +24,8 @@ from kcli_server.model.settings.effective import BrokerSettings, default_of, log
 from kcli_server.model.settings.group_bounds import contradictions
 from kcli_server.model.settings.validators import host_and_port
 
-BROKER_ROLE, CONTROLLER_ROLE = "broker", "controller"
+BROKER_ROLE = "broker"
+CONTROLLER_ROLE = "controller"
 # Settings that can be set for individual listeners.
 OF_LISTENERS = ("max.connections", "max.connection.creation.rate", "connections.max.reauth.ms", "ssl.", "sasl.")
 
@@ -242,7 +243,9 @@ class _Reading:
     """Checks the rules between settings. Its errors name the setting that violates a rule."""
 
     def __init__(self, path: str, given: Mapping[str, _Given], values: Mapping[str, Value]) -> None:
-        self.path, self.given, self.values = path, given, values
+        self.path = path
+        self.given = given
+        self.values = values
         self.roles = frozenset(self.words("process.roles"))
 
     def words(self, name: str) -> tuple[str, ...]:
@@ -279,7 +282,8 @@ class _Reading:
         )
         self.check_guards()
         voters = self.voters()
-        is_broker, is_controller = BROKER_ROLE in self.roles, CONTROLLER_ROLE in self.roles
+        is_broker = BROKER_ROLE in self.roles
+        is_controller = CONTROLLER_ROLE in self.roles
         listeners = resolve(self.values, self.given, broker=is_broker, controller=is_controller)
         self.check_numbers()
         self.check_overrides()
@@ -324,11 +328,16 @@ class _Reading:
         )
         ids = [voter.node_id for voter in voters]
         self.require(name, len(set(ids)) == len(ids), f"{name} lists a voter twice.")
-        node, names = self.number("node.id"), f"{name}=Set({', '.join(map(str, ids))})"
+        node = self.number("node.id")
+        names = f"{name}=Set({', '.join(map(str, ids))})"
         if voters and CONTROLLER_ROLE in self.roles:
-            role, rule, holds = "contains the 'controller'", "must be", node in ids
+            role = "contains the 'controller'"
+            rule = "must be"
+            holds = node in ids
         else:
-            role, rule, holds = "contains just the 'broker'", "must not be", node not in ids
+            role = "contains just the 'broker'"
+            rule = "must not be"
+            holds = node not in ids
         self.require(
             name,
             holds,
@@ -374,10 +383,14 @@ class _Reading:
     def check_numbers(self) -> None:
         """Rules between numbers; the messages are Kafka's."""
         log = log_defaults(BrokerSettings({name: found.value for name, found in self.given.items() if name in BROKER}))
-        wait, lag = "replica.fetch.wait.max.ms", "replica.lag.time.max.ms"
-        queued, largest = "queued.max.request.bytes", "socket.request.max.bytes"
-        dedupe, cleaners = "log.cleaner.dedupe.buffer.size", "log.cleaner.threads"
-        delay, idle = "connection.failed.authentication.delay.ms", "connections.max.idle.ms"
+        wait = "replica.fetch.wait.max.ms"
+        lag = "replica.lag.time.max.ms"
+        queued = "queued.max.request.bytes"
+        largest = "socket.request.max.bytes"
+        dedupe = "log.cleaner.dedupe.buffer.size"
+        cleaners = "log.cleaner.threads"
+        delay = "connection.failed.authentication.delay.ms"
+        idle = "connections.max.idle.ms"
         protocols = "group.coordinator.rebalance.protocols"
         given = next((name for name in ("ms", "minutes", "hours") if f"log.retention.{name}" in self.given), "ms")
         for name, holds, message in (

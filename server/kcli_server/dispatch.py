@@ -91,7 +91,9 @@ class ClientSession:
     """The requests of one connection."""
 
     def __init__(self, broker: Broker, client: ClientConnection, plane: int) -> None:
-        self._broker, self.client, self._plane = broker, client, plane
+        self._broker = broker
+        self.client = client
+        self._plane = plane
         self._advertised = advertised(plane)
         self.forget()
         broker.quotas.watch(self)
@@ -139,13 +141,15 @@ class ClientSession:
             raise Disconnect(f"{api_route.api.handler} version {version}: {e.message}") from e
         context = self._context_of(version, header.client_id)
         if self._fast_paths is not None and key in (ApiKey.PRODUCE, ApiKey.FETCH):
-            passes, metered = partial(self._is_authorized, api_route, request), context.meter is not None
+            passes = partial(self._is_authorized, api_route, request)
+            metered = context.meter is not None
             self._fast_paths.learn(version, frame, at, request, passes, metered=metered)
         return self._answer(api_route, context, correlation_id, request, len(frame))
 
     async def _serve_long(self, api_route: Route, frame: bytes, correlation_id: int) -> Bytes | None:
         """Answer a request that takes long to decode, and serve others meanwhile. Raises Disconnect."""
-        key, version = api_route.api.key, api_route.version
+        key = api_route.api.key
+        version = api_route.version
         try:
             header, at = decode_request_header(frame, 0)
             reading = wire.read_request(key, version, frame, at)
@@ -216,7 +220,8 @@ class AuthorizedClientSession(ClientSession):
         return super().serve_repeated(received, start, end)
 
     def _is_authorized(self, api_route: Route, request: Any) -> bool:
-        guard, client = self._broker.authorizer, self.client
+        guard = self._broker.authorizer
+        client = self.client
         assert guard is not None
         return guard.passes_unchanged(
             api_route.rights,
@@ -248,8 +253,11 @@ class Call(AfterWrite[Settled]):
     def __init__(
         self, broker: Broker, route: Route, context: RequestContext, correlation_id: int, request: Any
     ) -> None:
-        self.broker, self.route, self.context = broker, route, context
-        self.correlation_id, self.request = correlation_id, request
+        self.broker = broker
+        self.route = route
+        self.context = context
+        self.correlation_id = correlation_id
+        self.request = request
         self.response: AfterWrite[Any]
         self.finish: Callable[[Any], Any] | None = None  # removes what the client may not see from the response
         self.portion: Callable[[Any], Any] | None = None  # the same for a part of the response
@@ -286,7 +294,8 @@ class Call(AfterWrite[Settled]):
 
     def _allowed(self, guard: RequestAuthorizer) -> bool:
         """Remove unauthorized parts from the request; return whether anything is left. Raises Rejected, Disconnect."""
-        api, context = self.route.api, self.context
+        api = self.route.api
+        context = self.context
         ruling = guard.filter_request(
             self.route.rights,
             context.principal,
@@ -321,7 +330,8 @@ class Call(AfterWrite[Settled]):
 
     def _count(self, response: Any) -> None:
         """Count this request, which is finished, and its response if it has one."""
-        served, now_ms = self.served, self.broker.clock.now_ms()
+        served = self.served
+        now_ms = self.broker.clock.now_ms()
         waits_ms = now_ms if self.waits_ms is None else self.waits_ms
         served.count_requests(1, waits_ms - self.began_ms, now_ms - waits_ms)
         if response is not None:
@@ -335,11 +345,13 @@ class Call(AfterWrite[Settled]):
     async def _written(self, response: Portions) -> Bytes:
         if self.finish is not None:
             if self.portion is None:
-                shown, self.finish = self.finish(response.whole()), None
+                shown = self.finish(response.whole())
+                self.finish = None
                 long = self._in_parts(shown)
                 return self._encode(shown) if long is None else await self._written(long)
             response = await self._visible(response, self.finish, self.portion)
-        api_route, pieces = self.route, Bytes()
+        api_route = self.route
+        pieces = Bytes()
         chunks = wire.write_response(api_route.api.key, api_route.version, response)
         async for piece in self.broker.loop_turns.one_per_turn(chunks):
             pieces.append(piece)
@@ -405,11 +417,14 @@ class Call(AfterWrite[Settled]):
         """The response to a request that failed as a whole. Raises Disconnect: the API has no field for the error."""
         if isinstance(error, Disconnect):
             raise error
-        key, name = self.route.api.key, self.route.api.handler
-        finish, self.finish = self.finish, None
+        key = self.route.api.key
+        name = self.route.api.handler
+        finish = self.finish
+        self.finish = None
         if not isinstance(error, Rejected):
             log.error("%s from %s failed", name, self.context.client_host, exc_info=error)
-            error, finish = Rejected(ErrorCode.UNKNOWN_SERVER_ERROR), None
+            error = Rejected(ErrorCode.UNKNOWN_SERVER_ERROR)
+            finish = None
         response = refusal(key, self.route.version, self.request, error.code, error.message)
         if response is None:
             raise Disconnect(f"{name}: {error}")
@@ -444,7 +459,8 @@ class MeteredCall(Call):
         size: int,
     ) -> None:
         super().__init__(broker, route, context, correlation_id, request)
-        self.meter, self.work = meter, ProcessingTime(get_running_loop().time)
+        self.meter = meter
+        self.work = ProcessingTime(get_running_loop().time)
         self.wait_ms = meter.record_produced(size, broker.clock.now_ms()) if route.api.key == ApiKey.PRODUCE else 0
 
     def run(self) -> Answer:
@@ -486,7 +502,8 @@ class MeteredCall(Call):
 
     def _throttle(self, response: Any) -> float:
         """Set the throttle time of a response, to which the handler may add. Returns the seconds of work so far."""
-        now_ms, worked = self.broker.clock.now_ms(), self.work.seconds
+        now_ms = self.broker.clock.now_ms()
+        worked = self.work.seconds
         has_throttle_time = hasattr(response, "throttle_time_ms")
         self.wait_ms = max(
             self.wait_ms,

@@ -101,7 +101,8 @@ class Node:
             listener_security = ListenerSecurity(config, network)
         except SecurityError as unusable:
             raise CannotStart("\n".join(filter(None, (unusable.message, unusable.advice)))) from unusable
-        to_controllers, between_brokers = listener_security.to_controllers, listener_security.between_brokers
+        to_controllers = listener_security.to_controllers
+        between_brokers = listener_security.between_brokers
         self.logs = LogManager(
             disk,
             clock,
@@ -122,7 +123,8 @@ class Node:
             opened = metadata_log_loader.open_quorum(
                 config, cluster_id, self.logs, disk, to_controllers, clock, rng, self
             )
-            self.quorum, self._bootstrap_records = opened.quorum, opened.bootstrap
+            self.quorum = opened.quorum
+            self._bootstrap_records = opened.bootstrap
             self.formatted_records = opened.bootstrap_records
             max_idle_ms = config.number("metadata.max.idle.interval.ms")
             self.controller = ActiveController(self.quorum, clock, max_idle_ms, ignores_case=self.logs.ignores_case)
@@ -161,12 +163,14 @@ class Node:
             raise
 
     async def _start(self) -> None:
-        roles, folders = " and ".join(sorted(self.config.process_roles)), ", ".join(self.config.log_dirs)
+        roles = " and ".join(sorted(self.config.process_roles))
+        folders = ", ".join(self.config.log_dirs)
         logger.info("node %d starts as %s, with %s", self.config.node_id, roles, folders)
         await self._listeners.open()
         await self._open_metrics()
         await self._open_schema_registry()
-        lifecycle, end_points = self.broker.lifecycle, self._listeners.end_points()
+        lifecycle = self.broker.lifecycle
+        end_points = self._listeners.end_points()
         self._listeners.serves.add(apis.CONTROLLER)
         self.quorum.start()
         if self.config.is_controller:
@@ -250,10 +254,12 @@ class Node:
 
     async def _load_logs(self) -> None:
         """Load the logs, and take part in the quorum meanwhile."""
-        began_ms, self._recovering = self._clock.now_ms(), True
+        began_ms = self._clock.now_ms()
+        self._recovering = True
         await run_in_steps(self.logs.load_in_steps(self.broker.log_settings))
         self._recovering = False
-        took_s, count = (self._clock.now_ms() - began_ms) / 1000, sum(1 for _ in self.logs)
+        took_s = (self._clock.now_ms() - began_ms) / 1000
+        count = sum(1 for _ in self.logs)
         logger.info("node %d loaded its logs (%d) in %.1f s", self.config.node_id, count, took_s)
 
     async def _wait_or_fail(self, step: Coroutine[None, None, object]) -> None:

@@ -32,7 +32,8 @@ class ScramCredentials:
         For an unknown name it returns a made-up credential, always the same one, which looks like those of real users:
         so clients cannot find out which names exist.
         """
-        image, secret = self._broker.image, tokens.secret(self._broker)
+        image = self._broker.image
+        secret = tokens.secret(self._broker)
         if token and secret is not None and name in image.tokens:
             return delegation_token_hmac.scram_credential(secret, name, mechanism)
         record = None if token else image.scram.get((scram.NUMBERS[mechanism], name))

@@ -23,7 +23,8 @@ from kcli_protocol.errors import ErrorCode, Rejected
 MAX_ANSWER_BYTES = 512 * 1024 * 1024
 # Load balancers and firewalls drop unused connections silently, some after a minute; brokers close them after ten.
 # Users whose network is quicker set connections.max.idle.ms.
-IDLE_S, SHORTEST_IDLE_S = 60.0, 1.0
+IDLE_S = 60.0
+SHORTEST_IDLE_S = 1.0
 RENEWED = 0.85  # of the lifetime of a login: brokers close the connection when it ends
 # ReadTelemetry: kcli's broker lists it only for a client that names itself, which the first request does not.
 UNLISTED_VERSIONS = {10714: (0, 0)}
@@ -56,7 +57,9 @@ class BlockingConnection:
         self, address: Address, settings: Mapping[str, str], connect_s: float, timeout_s: float, ports: Ports
     ) -> None:
         """Connect within `connect_s`, negotiate within `timeout_s`. Raises Unreachable, Setup."""
-        self.address, self._clock, self._sleep = address, ports.clock, ports.sleep
+        self.address = address
+        self._clock = ports.clock
+        self._sleep = ports.sleep
         self._idle_s = _idle_s(settings)
         # The second time is when a quota lets the broker read again.
         self._last_used_s = self._throttled_until_s = self._clock()
@@ -124,7 +127,8 @@ class BlockingConnection:
                 NoResponse, ConnectionBroken: no response in time, or none at all
         """
         api_codec = codec_of(requests[0])
-        name, version = api_codec.name, self._version(api_codec)
+        name = api_codec.name
+        version = self._version(api_codec)
         if version is None:
             raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The broker at {self.named} does not support {name}")
         try:
@@ -163,7 +167,8 @@ class BlockingConnection:
         self, key: int, version: int, bodies: Sequence[Buffer], timeout_s: float, name: str
     ) -> list[memoryview]:
         """Send a frame for each body, and return the bodies of the responses."""
-        first_id, sent = self._correlation + 1, b""
+        first_id = self._correlation + 1
+        sent = b""
         for body in bodies:
             self._correlation += 1
             header = frames.RequestHeader(key, version, self._correlation, self._client_id)

@@ -39,14 +39,18 @@ from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
 from kcli.printing import print_message
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
-DEFAULT_REQUEST_TIMEOUT_MS, DEFAULT_CONNECT_TIMEOUT_MS = 30_000, 10_000
+DEFAULT_REQUEST_TIMEOUT_MS = 30_000
+DEFAULT_CONNECT_TIMEOUT_MS = 10_000
 ANY = -1  # instead of a broker's id: the broker that answers first
 PORTS = Ports()
 MAX_TRIES = 5  # of a query, at this number of brokers
 RETURN_S = 10.0  # how long a cluster that was connected is retried: a broker takes this long to restart
 HANG_UP_S = 3.0  # the same if the first connection was closed: a load balancer may have no broker for a moment
 PAUSE_S = 0.25  # between two attempts
-BROKERS, CONTROLLERS = 1, 2  # endpoint types of DescribeCluster
+# The endpoint types of DescribeCluster.
+BROKERS = 1
+CONTROLLERS = 2
+
 REPORTING_CLUSTER_ID = ("Metadata", "DescribeCluster")
 
 
@@ -63,7 +67,9 @@ class NoSuchBroker(Unreachable):
 
 class BrokerConnections:
     def __init__(self, connection: Connection, ports: Ports = PORTS) -> None:
-        self._connection, self.ports, self.clock = connection, ports, ports.clock
+        self._connection = connection
+        self.ports = ports
+        self.clock = ports.clock
         self._connections: dict[int, BlockingConnection] = {}  # by broker id, or ANY
         self._broker_addresses: dict[int, Address] = {}  # the listeners of the brokers
         self._metadata_source = ""  # the address of the broker whose metadata this is
@@ -316,7 +322,8 @@ class BrokerConnections:
 
     def _open_to_any(self, deadline: float) -> BlockingConnection:
         """Open a connection to the broker that answers first."""
-        start_s, was_connected = self.clock(), bool(self._broker_addresses)
+        start_s = self.clock()
+        was_connected = bool(self._broker_addresses)
         brokers = {
             address: broker
             for broker, address in self._broker_addresses.items()

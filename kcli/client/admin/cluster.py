@@ -107,12 +107,12 @@ def describe_quorum(kafka: Routing) -> Quorum:
         partition = response.topics[0].partitions[0]
         response_values.raise_error(partition)
         return Quorum(
-            partition.leader_id,
-            partition.leader_epoch,
-            partition.high_watermark,
-            tuple(map(_replica, partition.current_voters)),
-            tuple(map(_replica, partition.observers)),
-            tuple(
+            leader=partition.leader_id,
+            leader_epoch=partition.leader_epoch,
+            high_watermark=partition.high_watermark,
+            voters=tuple(map(_replica, partition.current_voters)),
+            observers=tuple(map(_replica, partition.observers)),
+            nodes=tuple(
                 QuorumNode(
                     node.node_id, tuple((endpoint.name, endpoint.host, endpoint.port) for endpoint in node.listeners)
                 )

@@ -138,10 +138,12 @@ def _at_owners(
 
 def _setting(row: Any) -> Setting:
     return Setting(
-        row.name,
-        row.value,
-        SOURCES.get(row.config_source, "UNKNOWN"),
-        row.is_sensitive,
-        row.read_only,
-        tuple(Synonym(synonym.name, synonym.value, SOURCES.get(synonym.source, "UNKNOWN")) for synonym in row.synonyms),
+        name=row.name,
+        value=row.value,
+        source=SOURCES.get(row.config_source, "UNKNOWN"),
+        sensitive=row.is_sensitive,
+        read_only=row.read_only,
+        synonyms=tuple(
+            Synonym(synonym.name, synonym.value, SOURCES.get(synonym.source, "UNKNOWN")) for synonym in row.synonyms
+        ),
     )

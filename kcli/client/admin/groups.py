@@ -25,12 +25,14 @@ from kcli.client.model.groups import (
 from kcli.errors import Refused, Unreachable
 from kcli_protocol.errors import ErrorCode, Rejected
 
-UNKNOWN, DEAD = "Unknown", "Dead"
+UNKNOWN = "Unknown"
+DEAD = "Dead"
 SEVERAL_LEAVE = 3  # the version of LeaveGroup that can remove other members
 SEVERAL_FETCH = 8  # the version of OffsetFetch that takes several groups
 TYPED_SINCE = 5  # the version of ListGroups that returns group types
 # Offsets that are committed, or forgotten, together are one batch in the log of offsets, which takes 1 MB by default.
-MAX_BATCH_BYTES, RECORD_BYTES = 500_000, 64
+MAX_BATCH_BYTES = 500_000
+RECORD_BYTES = 64
 MEMBER_KINDS = {0: False, 1: True}
 Answers = dict[TopicPartition, Refused | None]
 
@@ -236,14 +238,14 @@ def _is_unknown(*answers: Group | Refused) -> bool:
 def _consumer_group(row: Any, coordinator: Broker) -> Group:
     members = tuple(
         GroupMember(
-            member.member_id,
-            member.instance_id,
-            member.client_id,
-            member.client_host,
-            read_assignment(member.assignment),
-            member.member_epoch,
-            read_assignment(member.target_assignment),
-            MEMBER_KINDS.get(member.member_type),
+            id=member.member_id,
+            instance_id=member.instance_id,
+            client_id=member.client_id,
+            host=member.client_host,
+            assignment=read_assignment(member.assignment),
+            epoch=member.member_epoch,
+            target=read_assignment(member.target_assignment),
+            upgraded=MEMBER_KINDS.get(member.member_type),
             subscribed_topics=tuple(member.subscribed_topic_names),
             subscribed_regex=member.subscribed_topic_regex or None,
         )
@@ -270,7 +272,14 @@ def _classic_group(row: Any, coordinator: Broker) -> Group | Refused:
         )
         for member in row.members
     )
-    return Group(row.group_id, CLASSIC_TYPE, row.group_state, row.protocol_data, members, coordinator)
+    return Group(
+        id=row.group_id,
+        type=CLASSIC_TYPE,
+        state=row.group_state,
+        assignor=row.protocol_data,
+        members=members,
+        coordinator=coordinator,
+    )
 
 
 def read_assignment(assignment: Any) -> tuple[TopicPartition, ...]:

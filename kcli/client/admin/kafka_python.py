@@ -28,7 +28,8 @@ class KafkaPythonRequest:
     """A request given as plain values: a dict stands for a struct. Its response has the fields of Kafka's schema."""
 
     def __init__(self, name: str, /, **fields: Any) -> None:
-        self.codec, self.fields = _codec(name), fields
+        self.codec = _codec(name)
+        self.fields = fields
         self.validate_only = fields.get("validate_only", False)
 
 
@@ -83,7 +84,9 @@ def _new_codec(name: str) -> ApiCodec:
     def decode(version: int, answer: Any) -> Any:
         return response.decode(answer, version=version)
 
-    return ApiCodec(name, KEYS[name], request.min_version, request.max_version, encode, decode)
+    return ApiCodec(
+        name=name, key=KEYS[name], oldest=request.min_version, newest=request.max_version, encode=encode, decode=decode
+    )
 
 
 def _classes(name: str) -> tuple[Any, Any]:

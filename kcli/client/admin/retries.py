@@ -29,7 +29,9 @@ Split = Callable[[list[Key]], Iterable[list[Key]]]
 # Error codes, and for how long they are retried; None means until the call times out.
 RetryTimes = Mapping[int, float | None]
 
-SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # before the third and later rounds; the second follows at once
+# The backoff before the third and later rounds; the second follows at once.
+SHORTEST_PAUSE_S = 0.05
+LONGEST_PAUSE_S = 1.0
 # An election takes less than a second. After that no replica can lead.
 ELECTION_S = 2.0
 # A crashed broker is fenced after 9 s (broker.session.timeout.ms); then others lead.
@@ -68,7 +70,9 @@ class RetryingRequests(BrokerConnections):
         results: dict[Key, Answer | Refused | Unreachable] = {}
         without_response: dict[Key, None] = {}  # keys whose change may have been made
         self._wait_for_cluster()
-        start_s, pending, pause_s = self.clock(), list(dict.fromkeys(keys)), 0.0
+        start_s = self.clock()
+        pending = list(dict.fromkeys(keys))
+        pause_s = 0.0
         while True:
             for new_results, lost_keys in self._one_round(pending, find_brokers, send, retry_times, split):
                 results.update(new_results)
@@ -183,7 +187,8 @@ def chunks(items: Iterable[Key], limit: float, size: Callable[[Key], float] = la
         item_size = size(item)
         if chunk and chunk_size + item_size > limit:
             yield chunk
-            chunk, chunk_size = [], 0.0
+            chunk = []
+            chunk_size = 0.0
         chunk.append(item)
         chunk_size += item_size
     if chunk:

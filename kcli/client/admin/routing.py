@@ -31,7 +31,8 @@ if TYPE_CHECKING:  # not imported by commands that need no coordinator
     from kcli.client.model.groups import FailedItem
     from kcli_protocol.messages.find_coordinator import Coordinator, FindCoordinatorResponse
 
-GROUP, TRANSACTION = 0, 1
+GROUP = 0
+TRANSACTION = 1
 SEVERAL_KEYS = 4  # the version of FindCoordinator that takes several keys
 
 LEADER_ERRORS: RetryTimes = {

@@ -108,12 +108,12 @@ def _raise_error(response: Answer | Refused) -> Answer:
 def _group(row: Any, place: Broker) -> Group:
     members = tuple(
         GroupMember(
-            member.member_id,
-            None,
-            member.client_id,
-            member.client_host,
-            read_assignment(member.assignment),
-            member.member_epoch,
+            id=member.member_id,
+            instance_id=None,
+            client_id=member.client_id,
+            host=member.client_host,
+            assignment=read_assignment(member.assignment),
+            epoch=member.member_epoch,
             subscribed_topics=tuple(member.subscribed_topic_names),
         )
         for member in row.members

@@ -22,23 +22,25 @@ def read_telemetry(kafka: Routing, broker: int) -> tuple[ClientTelemetry, ...] |
     if not any(row.api_key == ApiKey.READ_TELEMETRY for row in listed.api_keys):
         return None
     pushes: list[ClientTelemetry] = []
-    number, more = 0, True
+    number = 0
+    more = True
     while more:
         response: ReadTelemetryResponse = kafka.request_from(broker, ReadTelemetryRequest(number, PAGE_BYTES))
         response_values.raise_error(response)
-        number, more = response.next_number, bool(response.pushes)
+        number = response.next_number
+        more = bool(response.pushes)
         pushes += map(_push, response.pushes)
     return tuple(pushes)
 
 
 def _push(row: TelemetryPush) -> ClientTelemetry:
     return ClientTelemetry(
-        row.timestamp_ms,
-        uuid_text(row.client_instance_id),
-        row.client_id,
-        f"{row.client_software_name} {row.client_software_version}",
-        f"{row.client_host}:{row.client_port}",
-        row.terminating,
-        row.compression_type,
-        row.metrics,
+        timestamp_ms=row.timestamp_ms,
+        instance=uuid_text(row.client_instance_id),
+        client_id=row.client_id,
+        software=f"{row.client_software_name} {row.client_software_version}",
+        address=f"{row.client_host}:{row.client_port}",
+        last=row.terminating,
+        codec=row.compression_type,
+        metrics=row.metrics,
     )

@@ -15,7 +15,9 @@ from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 
 ANY = -1
-DURATION_SINCE, PATTERN_SINCE = 1, 2  # the versions of ListTransactions that have these filters
+# The first versions of ListTransactions that have these filters.
+DURATION_SINCE = 1
+PATTERN_SINCE = 2
 
 
 def list_transactions(
@@ -122,23 +124,23 @@ def _transaction(row: Any, broker: int) -> Transaction:
     partitions = tuple(sorted(TopicPartition(topic.topic, index) for topic in row.topics for index in topic.partitions))
     start = row.transaction_start_time_ms
     return Transaction(
-        row.transactional_id,
-        broker,
-        row.producer_id,
-        row.producer_epoch,
-        row.transaction_state,
-        row.transaction_timeout_ms,
-        start if start >= 0 else None,
-        partitions,
+        id=row.transactional_id,
+        coordinator=broker,
+        producer_id=row.producer_id,
+        producer_epoch=row.producer_epoch,
+        state=row.transaction_state,
+        timeout_ms=row.transaction_timeout_ms,
+        start_ms=start if start >= 0 else None,
+        partitions=partitions,
     )
 
 
 def _producer(row: Any) -> ActiveProducer:
     return ActiveProducer(
-        row.producer_id,
-        row.producer_epoch,
-        row.coordinator_epoch,
-        row.last_sequence,
-        row.last_timestamp,
-        row.current_txn_start_offset if row.current_txn_start_offset >= 0 else None,
+        producer_id=row.producer_id,
+        epoch=row.producer_epoch,
+        coordinator_epoch=row.coordinator_epoch,
+        last_sequence=row.last_sequence,
+        last_timestamp_ms=row.last_timestamp,
+        start=row.current_txn_start_offset if row.current_txn_start_offset >= 0 else None,
     )

@@ -23,11 +23,15 @@ from kcli.files import user_folders
 from kcli.text import spelling
 
 SOURCE_KEYS = ("bootstrap-server", "command-config", "schema-registry")
-PROTECTION, CLUSTER_ID = "protection", "cluster-id"
+PROTECTION = "protection"
+CLUSTER_ID = "cluster-id"
 PLACEMENT_RULES = "placement-rules"
 KEYS = (*SOURCE_KEYS, PLACEMENT_RULES, PROTECTION, CLUSTER_ID)
-DEFAULT_BOOTSTRAP, BY_DEFAULT = "localhost:9092", "the default"
-ADDRESS, CHOSEN = "KCLI_BOOTSTRAP_SERVER", "KCLI_CONTEXT"  # variables
+DEFAULT_BOOTSTRAP = "localhost:9092"
+BY_DEFAULT = "the default"
+# Environment variables.
+ADDRESS = "KCLI_BOOTSTRAP_SERVER"
+CHOSEN = "KCLI_CONTEXT"
 
 
 class Contexts(NamedTuple):
@@ -57,7 +61,8 @@ def chosen_context(name: str | None = None) -> str | None:
 
     None: there is none; a variable or the default has the address. Raises Setup: two variables name different clusters.
     """
-    address, variable = os.environ.get(ADDRESS), os.environ.get(CHOSEN)
+    address = os.environ.get(ADDRESS)
+    variable = os.environ.get(CHOSEN)
     if name is not None:
         return name
     if address and variable:
@@ -141,7 +146,8 @@ def parse_contexts(data: bytes) -> Contexts:
     if not data:
         return Contexts(None, {})
     document = _toml(_text(data))
-    current, contexts = document.get("current"), document.get("contexts", {})
+    current = document.get("current")
+    contexts = document.get("contexts", {})
     if not _are_contexts(contexts):
         raise ValueError(f"a context has {', '.join(KEYS)} as strings, and no other keys")
     if current is not None and current not in contexts:
@@ -151,7 +157,9 @@ def parse_contexts(data: bytes) -> Contexts:
 
 def read_damaged(data: bytes) -> tuple[Contexts, tuple[str, ...]]:
     """The contexts that can be read from a damaged file, line by line, and the lines that cannot be read."""
-    current_context, contexts, unreadable_lines = None, dict[str, dict[str, str]](), []
+    current_context = None
+    contexts = dict[str, dict[str, str]]()
+    unreadable_lines = []
     heading = ""
     for line in _text(data, "replace").splitlines():
         is_heading = line.lstrip().startswith("[")

@@ -12,7 +12,10 @@ from kcli.client.connection import properties
 from kcli.errors import Setup
 
 JAAS = "sasl.jaas.config"
-NAME, PASSWORD = "sasl.username", "sasl.password"  # names of settings
+# The names of librdkafka's configs.
+NAME = "sasl.username"
+PASSWORD = "sasl.password"
+
 SAME = {"sasl.mechanisms": "sasl.mechanism", "ssl.ca.location": "ssl.truststore.location"}
 HELD = {"ssl.certificate.location": "ssl.keystore.certificate.chain", "ssl.key.location": "ssl.keystore.key"}
 

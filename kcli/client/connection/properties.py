@@ -135,7 +135,8 @@ def parse_addresses(text: str, setting: str = "bootstrap.servers") -> tuple[Addr
         if not match:
             advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
             raise Setup(f"Invalid url in {setting}: {_cut(entry)}", " ".join(filter(None, advice)))
-        host, digits = match[1].strip("[]"), match[2].lstrip("0") or "0"
+        host = match[1].strip("[]")
+        digits = match[2].lstrip("0") or "0"
         port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
         if not 0 < port < 65536:
             raise Setup(f"Invalid port in {setting}: {_cut(entry)}", "A port is a number from 1 to 65535.")

@@ -25,7 +25,8 @@ class LogIn(NamedTuple):
 
 def principal(settings: Mapping[str, str]) -> str | None:
     """The principal of this client; None if only the brokers can derive it from a certificate, token or ticket."""
-    protocol, mechanism = settings.get("security.protocol", "PLAINTEXT").upper(), settings.get("sasl.mechanism")
+    protocol = settings.get("security.protocol", "PLAINTEXT").upper()
+    mechanism = settings.get("sasl.mechanism")
     if protocol == "PLAINTEXT" or (protocol == "SSL" and not any(name.startswith(KEYS) for name in settings)):
         return "User:ANONYMOUS"
     if protocol == "SSL" or mechanism not in ("PLAIN", *SCRAM):

@@ -58,7 +58,8 @@ def connection(
                 )
             context_settings = {name: value for name, value in context_settings.items() if not name.startswith(LOGIN)}
         address = source.bootstrap or context_settings.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
-        settings, context = registry_settings.override(context_settings, settings), source.context
+        settings = registry_settings.override(context_settings, settings)
+        context = source.context
     return Connection(properties.parse_addresses(address), settings, context, ClusterPin())
 
 

@@ -87,7 +87,8 @@ class FetchedChunk:
         Returns None if they have to be read batch by batch: they are too large together, or one cannot be decoded.
         """
         records = fast_reader.records_of_batches(self.batch_data)
-        start, end = self.start, self.end
+        start = self.start
+        end = self.end
         if records and (records[0].offset < start or records[-1].offset >= end):
             return [record for record in records if start <= record.offset < end]
         return records
@@ -112,7 +113,9 @@ class ChunkSplitter:
 
         The lengths of the batches have been checked by `decoding.last_header`.
         """
-        row, checks_crcs, crc32c = self._row, self._rules.check_crcs, bound_crc32c()
+        row = self._row
+        checks_crcs = self._rules.check_crcs
+        crc32c = bound_crc32c()
         response_data = row.records
         data_end = len(response_data)
         chunks: list[FetchedChunk] = []

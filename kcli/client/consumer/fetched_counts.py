@@ -35,7 +35,8 @@ def record_bytes(records: Iterable[FastRecord]) -> int:
     """The bytes of the keys and values of some records; looks at each of them, as an application does."""
     total = 0
     for record in records:
-        key, value = record.key, record.value
+        key = record.key
+        value = record.value
         if key is not None:
             total += len(key)
         if value is not None:
@@ -100,7 +101,8 @@ def _data_size(batch: memoryview) -> int:
 
 def _count_batch(batch: FetchedBatch, receive: Receive | None) -> FetchedCount:
     """Read or count the records of a batch from `batch.start` on, which may lie inside it."""
-    records_data, head = batch.decompressed(), batch.head
+    records_data = batch.decompressed()
+    head = batch.head
     try:
         only_counts = receive is None and batch.start <= head.base_offset
         if only_counts and (known := known_data_size(records_data, head.count, 0, len(records_data))) is not None:

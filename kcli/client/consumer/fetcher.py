@@ -44,7 +44,8 @@ class OffsetOutOfRange(Failure):
 
     def __init__(self, key: TopicPartition, offset: int) -> None:
         super().__init__(f"Offset {offset} of {key} is out of range, and auto.offset.reset is none")
-        self.key, self.offset = key, offset
+        self.key = key
+        self.offset = offset
 
 
 class _PartitionState:
@@ -109,7 +110,8 @@ class Fetcher:
     """`network` must be started, and keep the metadata of the topics that are read; others may use it, too."""
 
     def __init__(self, network: Network, settings: FetchSettings) -> None:
-        self._network, self._settings = network, settings
+        self._network = network
+        self._settings = settings
         self._partitions: dict[TopicPartition, _PartitionState] = {}
         self._responses: deque[_FetchedData] = deque()
         self._nodes_in_flight: set[int] = set()  # nodes with a request in flight
@@ -244,7 +246,9 @@ class Fetcher:
             self._network.meter.repeated("poll")
         ready = self._wait_for_data(timeout_ms)
         records = size = batches = encoded_bytes = 0
-        committed, check, meter = self._settings.committed, self._settings.check_crcs, self._network.meter
+        committed = self._settings.committed
+        check = self._settings.check_crcs
+        meter = self._network.meter
         while self._responses and not batches:
             sizes: dict[str, int] = {}
             for state, data in self._next_response():
@@ -252,11 +256,14 @@ class Fetcher:
                 count, state.position = count_partition(
                     data, state.position, remaining, committed=committed, check=check, receive=receive
                 )
-                records, size, batches = records + count.records, size + count.bytes, batches + count.batches
+                records = records + count.records
+                size = size + count.bytes
+                batches = batches + count.batches
                 encoded_bytes += count.encoded_bytes
                 if meter:
                     sizes[data.topic] = sizes.get(data.topic, 0) + count.encoded_bytes
-                    lag, lead = data.high_watermark - state.position, state.position - data.log_start
+                    lag = data.high_watermark - state.position
+                    lead = state.position - data.log_start
                     meter.consumed(
                         data.topic,
                         data.partition,
@@ -304,7 +311,8 @@ class Fetcher:
 
     def _send_requests(self) -> None:
         """Send a request to every idle leader with partitions to read."""
-        now_ms, topology = self._network.now_ms(), self._network.topology
+        now_ms = self._network.now_ms()
+        topology = self._network.topology
         if self._knows_offsets and self._nodes_in_flight.issuperset(topology.nodes) and topology.nodes:
             return  # a large response takes many polls, and there may be thousands of partitions
         self._knows_offsets = True
@@ -377,7 +385,8 @@ class Fetcher:
                 offset = min(end.offset, state.position, *unknown_to_leader)
                 self._start_again(state, offset, LogTruncated(key, truncation.first_lost_offset(position, end)))
             else:
-                state.leader_epoch, state.preferred_replica = leader_epoch, NO_REPLICA
+                state.leader_epoch = leader_epoch
+                state.preferred_replica = NO_REPLICA
 
     def _start_again(self, state: _PartitionState, start: int, reason: Failure) -> None:
         """Forget what was fetched of a log that has other records now."""
@@ -419,7 +428,8 @@ class Fetcher:
                 if 0 <= state.position < start:
                     self.skipped_offsets[key] += start - state.position
                 state.next_fetch = state.position = start
-                state.misses, state.end_before_lookup = 0, None
+                state.misses = 0
+                state.end_before_lookup = None
 
     def _back_off(self, state: _PartitionState) -> None:
         """Wait before the next attempt for this partition."""
@@ -433,7 +443,8 @@ class Fetcher:
         if connection is None:
             return
         max_version = TOPIC_IDS - 1 if any(topic.id == ZERO_UUID for topic in topics) else None
-        settings, names = self._settings, {topic.id: topic.name for topic in topics}
+        settings = self._settings
+        names = {topic.id: topic.name for topic in topics}
         requested = {
             TopicPartition(topic.name, position.partition): position
             for topic, positions in topics.items()
@@ -476,7 +487,8 @@ class Fetcher:
         with_data = []
         for data in rows:
             key = TopicPartition(data.topic, data.partition)
-            state, request = self._partitions.get(key), requested.get(key)
+            state = self._partitions.get(key)
+            request = requested.get(key)
             if state is None or request is None or state.next_fetch != request.offset:
                 continue  # dropped, or assigned again, since the request
             if not data.error and NO_EPOCH < request.epoch < state.leader_epoch:
@@ -527,7 +539,8 @@ class Fetcher:
                 "start of the duration" if self._settings.reset == "by_duration" else f"{self._settings.reset} offset"
             )
             self._network.notice(f"{message}; continuing at the {start}")
-            state.next_fetch, self._knows_offsets = RESETS[self._settings.reset], False
+            state.next_fetch = RESETS[self._settings.reset]
+            self._knows_offsets = False
             state.leader_epoch = state.fetched_epoch = NO_EPOCH
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:
             self._failures.append(OffsetOutOfRange(state.key, state.next_fetch))

@@ -60,7 +60,8 @@ class OffsetRequests:
     """
 
     def __init__(self, network: Network, committed: bool) -> None:
-        self._network, self._committed = network, committed
+        self._network = network
+        self._committed = committed
         self._nodes_in_flight: set[int] = set()
 
     def request(
@@ -122,7 +123,8 @@ class OffsetLookup:
     """A look-up of several partitions; `found` grows while the network is polled."""
 
     def __init__(self, network: Network, requests: OffsetRequests, times: Mapping[TopicPartition, int]) -> None:
-        self._network, self._requests = network, requests
+        self._network = network
+        self._requests = requests
         self.missing = dict(times)
         self.found: dict[TopicPartition, FoundOffset] = {}
         self._failure: Failure | None = None

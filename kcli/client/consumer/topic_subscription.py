@@ -44,10 +44,15 @@ class Subscription:
         *,
         waits_for_topic: bool = True,
     ) -> None:
-        self._network, self._fetcher, self._selection = network, fetcher, selection
-        self._starts, self._later, self._waits_for_topic = starts, later, waits_for_topic
+        self._network = network
+        self._fetcher = fetcher
+        self._selection = selection
+        self._starts = starts
+        self._later = later
+        self._waits_for_topic = waits_for_topic
         self.seen: set[TopicPartition] = set()
-        self._refreshed_ms, self._metadata_at = NEVER, NEVER
+        self._refreshed_ms = NEVER
+        self._metadata_at = NEVER
         self._missing_reported = False
         network.keep_metadata_of(None if selection.topic is None else {selection.topic}, create=selection.create)
 
@@ -68,13 +73,15 @@ class Subscription:
 
     def discover(self) -> None:
         """Start to read new partitions. Raises Failure: the topic cannot be read."""
-        network, now_ms = self._network, self._network.now_ms()
+        network = self._network
+        now_ms = self._network.now_ms()
         if self.missing and now_ms >= self._refreshed_ms + REFRESH_MS:
             self._refreshed_ms = now_ms
             network.refresh_metadata()
         if network.metadata_at == self._metadata_at:
             return
-        is_first, self._metadata_at = not self.known, network.metadata_at
+        is_first = not self.known
+        self._metadata_at = network.metadata_at
         new_partitions = [key for key in self._selected_partitions() if key not in self.seen]
         if new_partitions:
             self._fetcher.assign(
@@ -83,7 +90,8 @@ class Subscription:
             self.seen.update(new_partitions)
         if self.missing and not self._missing_reported:
             self._missing_reported = True
-            message, suggestion = self._absence(), self._suggestion()
+            message = self._absence()
+            suggestion = self._suggestion()
             if not self._waits_for_topic:
                 raise Failure(message, suggestion)
             network.notice(". ".join(filter(None, (f"{message}; waiting for it", suggestion))))
@@ -98,7 +106,8 @@ class Subscription:
 
     def _suggestion(self) -> str | None:
         """A similar topic name, if the topic does not exist."""
-        name, network = self._selection.topic or "", self._network
+        name = self._selection.topic or ""
+        network = self._network
         if (view := network.topology.topics.get(name)) and view.leaders:
             return None
         suggestion = topic_suggestions.did_you_mean(name, topic_suggestions.other_topics(network))
@@ -106,7 +115,8 @@ class Subscription:
         return suggestion
 
     def _selected_partitions(self) -> list[TopicPartition]:
-        topics, selection = self._network.topology.topics, self._selection
+        topics = self._network.topology.topics
+        selection = self._selection
         if selection.topic is None:
             assert selection.include, "one of the two is given"
             names = [name for name in sorted(topics) if selection.include.fullmatch(name)]

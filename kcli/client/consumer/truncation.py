@@ -56,7 +56,8 @@ class LogTruncated(Failure):
     def __init__(self, key: TopicPartition, offset: int | None, advice: str | None = None) -> None:
         lost = "records" if offset is None else f"its records from offset {offset} on"
         super().__init__(f"{key} has lost {lost}, possibly in an unclean leader election.", advice)
-        self.key, self.offset = key, offset
+        self.key = key
+        self.offset = offset
 
 
 def is_truncated(position: LogPosition, end: EpochEnd) -> bool:

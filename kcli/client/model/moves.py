@@ -7,7 +7,8 @@ from kcli.client.model import TopicPartition
 
 ANY = "any"
 # The broker setting that lists the log directories which accept no new replicas (KIP-1066), and its value for all.
-CORDONED_LOG_DIRS, ALL_LOG_DIRS = "cordoned.log.dirs", "*"
+CORDONED_LOG_DIRS = "cordoned.log.dirs"
+ALL_LOG_DIRS = "*"
 # The values of that setting, by broker.
 Cordons = Mapping[int, tuple[str, ...]]
 NO_CORDONS: Cordons = {}

@@ -5,9 +5,14 @@ from typing import NamedTuple
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.groups import CommittedOffset
 
-SOURCE, PROCESSOR, SINK = "source", "processor", "sink"
+SOURCE = "source"
+PROCESSOR = "processor"
+SINK = "sink"
 # Whether the brokers returned a description; the order is that of Kafka's numbers.
-NOT_REQUESTED, NOT_STORED, ERROR, AVAILABLE = "NOT_REQUESTED", "NOT_STORED", "ERROR", "AVAILABLE"
+NOT_REQUESTED = "NOT_REQUESTED"
+NOT_STORED = "NOT_STORED"
+ERROR = "ERROR"
+AVAILABLE = "AVAILABLE"
 DESCRIPTION_STATUSES = (NOT_REQUESTED, NOT_STORED, ERROR, AVAILABLE)
 
 

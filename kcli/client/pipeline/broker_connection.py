@@ -94,8 +94,11 @@ class BrokerConnection:
         now_ms: Callable[[], float] = monotonic_ms,
         lifetime_ms: int = 0,
     ) -> None:
-        self.address, self._versions, self.features = address, spoken.versions, spoken.features
-        self._now_ms, self.lifetime_ms = now_ms, lifetime_ms  # of the login; 0: unlimited
+        self.address = address
+        self._versions = spoken.versions
+        self.features = spoken.features
+        self._now_ms = now_ms
+        self.lifetime_ms = lifetime_ms  # of the SASL session; 0: unlimited
         self._common_versions: dict[int, int] = {}
         self.meter: Meter | None = None
         # Gets the name of an API and its request before that is queued, and raises if it must not be sent.
@@ -231,7 +234,9 @@ class BrokerConnection:
     ) -> None:
         """Queue requests that are already encoded, each in pieces. Without `on_bodies` no responses are expected."""
         header_format = self._header_formats.get((api, version)) or self._header_format(api, version)
-        tail, outgoing, tracer = header_format.request_tail, self._outgoing, request_trace.tracer
+        tail = header_format.request_tail
+        outgoing = self._outgoing
+        tracer = request_trace.tracer
         if self.muted_until_ms:
             deadline_ms += max(0.0, self.muted_until_ms - self._now_ms())
         for body in bodies:
@@ -311,7 +316,8 @@ class BrokerConnection:
             else:
                 self._large_frame_bytes += received
                 if self._large_frame_bytes == len(self._large_frame):
-                    frame, self._large_frame = self._large_frame, None
+                    frame = self._large_frame
+                    self._large_frame = None
                     # The next response probably has a similar size.
                     self.set_low_water_mark(min(2 * len(frame), MAX_FRAME_BYTES))
                     self._deliver([frame])
@@ -342,7 +348,8 @@ class BrokerConnection:
 
         self.request_encoded(ApiKey.API_VERSIONS, 0, [[]], self._now_ms() + timeout_ms, on_final_response)
         self._next_connection, self._final_request = new_connection, self._correlation
-        self._old_outgoing, self._outgoing = self._outgoing, deque()
+        self._old_outgoing = self._outgoing
+        self._outgoing = deque()
 
     def can_switch(self, *, lost: bool = False) -> bool:
         """Whether there is a new socket, and no response is expected on the old one.
@@ -362,31 +369,32 @@ class BrokerConnection:
             if self.meter:
                 self._sent_requests.popleft()
         self._socket.close()
-        self._socket, self._sends_many_buffers, self._versions = (
-            new_connection._socket,
-            new_connection._sends_many_buffers,
-            new_connection._versions,
-        )
-        self.features, self.lifetime_ms, self.muted_until_ms = (
-            new_connection.features,
-            new_connection.lifetime_ms,
-            new_connection.muted_until_ms,
-        )
+        self._socket = new_connection._socket
+        self._sends_many_buffers = new_connection._sends_many_buffers
+        self._versions = new_connection._versions
+        self.features = new_connection.features
+        self.lifetime_ms = new_connection.lifetime_ms
+        self.muted_until_ms = new_connection.muted_until_ms
         self._common_versions.clear()
         self._low_water_bytes = 1
-        self._next_connection, self._final_request, self._staged_bytes, self._large_frame = None, 0, 0, None
+        self._next_connection = None
+        self._final_request = 0
+        self._staged_bytes = 0
+        self._large_frame = None
 
     def drop(self) -> None:
         """Close, and pass None to the callbacks of all pending requests."""
         self.close()
-        pending, self._pending = self._pending, deque()
+        pending = self._pending
+        self._pending = deque()
         self._outgoing.clear()
         self._old_outgoing.clear()
         for request in pending:
             request[-1]([None])
 
     def _take_frames(self) -> None:
-        at, staged = 0, self._staged_bytes
+        at = 0
+        staged = self._staged_bytes
         received = memoryview(self._staging[:staged].tobytes())  # a copy, since callbacks may keep their views
         complete_frames = []
         while staged - at >= 4:
@@ -398,7 +406,8 @@ class BrokerConnection:
                 complete_frames.append(received[at + 4 : end])
                 at = end
             elif size > STAGING_BYTES // 2:
-                self._large_frame, self._large_frame_bytes = self._frame_buffer(size), staged - at - 4
+                self._large_frame = self._frame_buffer(size)
+                self._large_frame_bytes = staged - at - 4
                 self._large_frame[: self._large_frame_bytes] = received[at + 4 :]
                 at = staged
             else:
@@ -458,7 +467,8 @@ def _traced(
 
 def _join_small_pieces(queue: deque[Buffer]) -> None:
     """Join the first pieces, until they have SMALL_BYTES or a large one follows."""
-    pieces, size = list[Buffer](), 0
+    pieces = list[Buffer]()
+    size = 0
     while queue and size < SMALL_BYTES and len(queue[0]) <= SMALL_BYTES:
         size += len(queue[0])
         pieces.append(queue.popleft())

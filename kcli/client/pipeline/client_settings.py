@@ -10,7 +10,11 @@ from kcli.client.connection.properties import advice_on_value
 from kcli.errors import Failure
 from kcli_protocol.records.batch import CODECS, GZIP, LZ4, ZSTD
 
-SHORT, INT, LONG = 15, 31, 63  # the bits of Java's numbers, without the sign
+# The bits of Java's integers, without the sign.
+SHORT = 15
+INT = 31
+LONG = 63
+
 TYPE_NAMES = {SHORT: "SHORT", INT: "INT", LONG: "LONG"}
 MAX_IDEMPOTENT_IN_FLIGHT = 5  # a broker remembers this number of batches of a producer
 LEVELS = {  # codec: name of the setting, lowest and highest value
@@ -18,7 +22,8 @@ LEVELS = {  # codec: name of the setting, lowest and highest value
     LZ4: ("compression.lz4.level", 1, 17),
     ZSTD: ("compression.zstd.level", -131_072, 22),
 }
-RECOVERY, RECOVERIES = "metadata.recovery.strategy", ("none", "rebootstrap")
+RECOVERY = "metadata.recovery.strategy"
+RECOVERIES = ("none", "rebootstrap")
 ROUND_ROBIN = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
 # name: values without effect on this client, and what it does not support for all others
 UNSUPPORTED = {
@@ -121,7 +126,8 @@ class NetworkSettings(NamedTuple):
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:
         """Read the settings for connections and retries. Raises Failure."""
-        properties, d = TypedSettings(texts), cls()
+        properties = TypedSettings(texts)
+        d = cls()
         read = properties.number
         request = read("request.timeout.ms", d.request_timeout_ms)
         return cls(
@@ -173,7 +179,8 @@ class ProducerSettings(NamedTuple):
         `transactions` says whether this tool supports a transactional.id. Raises Failure.
         """
         refuse_unsupported(texts)
-        properties, d = TypedSettings(texts), cls()
+        properties = TypedSettings(texts)
+        d = cls()
         if texts.get("transactional.id") is not None and not transactions:
             raise Failure(
                 f"transactional.id={texts['transactional.id']} is not supported: this tool does not use transactions"
@@ -297,7 +304,8 @@ class FetchSettings(NamedTuple):
     def of(cls, texts: Mapping[str, str]) -> Self:
         """Read the settings for fetching. Raises Failure."""
         refuse_unsupported(texts)
-        properties, d = TypedSettings(texts), cls()
+        properties = TypedSettings(texts)
+        d = cls()
         isolation = properties.choice("isolation.level", "read_uncommitted", ("read_committed", "read_uncommitted"))
         return cls(
             isolation == "read_committed",

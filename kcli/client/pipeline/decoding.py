@@ -70,7 +70,9 @@ class OldMessageFormat(Exception):
 
 def last_header(data: memoryview) -> Header | None:
     """The header of the last complete batch of a response; None if there is none. Raises OldMessageFormat, Corrupt."""
-    position, end, last_position = 0, len(data) - HEADER_SIZE, -1
+    position = 0
+    end = len(data) - HEADER_SIZE
+    last_position = -1
     while position <= end:
         length, magic = _SIZE_AND_MAGIC(data, position)
         if magic < MAGIC:
@@ -79,7 +81,8 @@ def last_header(data: memoryview) -> Header | None:
             raise Corrupt(f"A record batch has an impossible length, {length}")
         if position + LENGTH_END + length > end + HEADER_SIZE:
             break
-        last_position, position = position, position + LENGTH_END + length
+        last_position = position
+        position = position + LENGTH_END + length
     # An old message may be shorter than a batch header.
     if position > end and position + MAGIC_AT < len(data) and data[position + MAGIC_AT] < MAGIC:
         raise OldMessageFormat
@@ -100,8 +103,12 @@ class FetchedBatch:
     __slots__ = ("_data", "end", "head", "partition", "start", "topic")
 
     def __init__(self, topic: str, partition: int, head: Header, data: memoryview, start: int) -> None:
-        self.topic, self.partition, self.head, self._data = topic, partition, head, data
-        self.start, self.end = start, head.next_offset
+        self.topic = topic
+        self.partition = partition
+        self.head = head
+        self._data = data
+        self.start = start
+        self.end = head.next_offset
 
     @property
     def data(self) -> memoryview:
@@ -160,7 +167,8 @@ class FetchedBatch:
 
     def records(self) -> list[Record]:
         """The records from `start` up to `end`."""
-        start, end = self.start, self.end
+        start = self.start
+        end = self.end
         records = self._read(_records)
         if self.is_whole:
             return records
@@ -204,12 +212,14 @@ def _records(data: bytes, head: Header) -> list[Record]:
 def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Record]:
     """Decode only the records at these positions; the others are skipped by their lengths."""
     records = list[Record]()
-    next_start, head = 0, head._replace(count=1)
+    next_start = 0
+    head = head._replace(count=1)
     for position in positions:
         if position < next_start:
             continue
         while next_start <= position:
-            start, first = next_start, data[next_start]
+            start = next_start
+            first = data[next_start]
             if not first & 0x81:  # lengths of one and two bytes are read here: a call would take most of the time
                 next_start += 1 + (first >> 1)
             elif not first & 1 and data[start + 1] < 0x80:
@@ -223,7 +233,8 @@ def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Rec
 def _values(data: bytes, head: Header) -> list[bytes | None]:
     """All values of a batch."""
     values: list[bytes | None] = []
-    position, end = 0, len(data)
+    position = 0
+    end = len(data)
     while position < end:
         record_start = position
         position, record_end = record_bounds(data, position)
@@ -232,7 +243,8 @@ def _values(data: bytes, head: Header) -> list[bytes | None]:
         while data[position] & 0x80:  # timestamp delta
             position += 1
         position += 1
-        delta_size, field_start = position - field_start, position
+        delta_size = position - field_start
+        field_start = position
         while data[position] & 0x80:  # offset delta
             position += 1
         position += 1
@@ -267,7 +279,8 @@ def _values(data: bytes, head: Header) -> list[bytes | None]:
 
 def has_leading_zero(data: bytes) -> bool:
     """Whether a key or a value of these records begins with a zero byte. Raises Corrupt, IndexError, Rejected."""
-    position, end = 0, len(data)
+    position = 0
+    end = len(data)
     while position < end:
         record_start = position
         body_start, record_end = record_bounds(data, position)
@@ -281,7 +294,8 @@ def has_leading_zero(data: bytes) -> bool:
         size, value_at = varint(data, key_at + key_size if key_size > 0 else key_at)
         if (key_size > 0 and not data[key_at]) or (size > 0 and not data[value_at]):
             return True
-        position, stride = record_end, record_end - record_start
+        position = record_end
+        stride = record_end - record_start
         is_simple = key_size < 0 < size and value_at + size + 1 == record_end
         if is_simple and record_end < end and data[record_end] == data[record_start]:
             pattern, _ = run_pattern(stride, size, offset_at - body_start - 1, key_size_at - offset_at)

@@ -151,7 +151,8 @@ class BatchList:
         """Add a record with its timestamp, to a batch with this compression."""
         if self._open is None or codec != self._codec or self._open.size >= LISTED_BATCH_BYTES:
             self.close()
-            self._open, self._codec = OpenBatch(added.timestamp), codec
+            self._open = OpenBatch(added.timestamp)
+            self._codec = codec
         self._open.add(added.key, added.value, added.headers, added.timestamp)
 
     def close(self) -> list[Batch]:
@@ -218,7 +219,8 @@ class _Fronts(dict[int, bytes]):
     """Value size -> the end of the previous record (no headers), and this record up to its timestamp."""
 
     def __init__(self, delta: bytes, offset_size: int) -> None:
-        self._delta, self._beside = delta, 3 + len(delta) + offset_size  # attributes, no key, no headers
+        self._delta = delta
+        self._beside = 3 + len(delta) + offset_size  # attributes, no key, no headers
 
     def __missing__(self, size: int) -> bytes:
         if len(self) > _MAX_TABLE:
@@ -262,7 +264,8 @@ def _parts(sizes: Sequence[int], first: int, delta_ms: int) -> list[bytes]:
     delta = zigzag(delta_ms)
     parts: list[bytes] = [b""] * (4 * count)
     for width in range(1, len(_BANDS)):
-        start, end = max(_BANDS[width - 1] - first, 0), min(_BANDS[width] - first, count)
+        start = max(_BANDS[width - 1] - first, 0)
+        end = min(_BANDS[width] - first, count)
         if start < end:
             fronts = _fronts_of(delta, width)
             parts[4 * start : 4 * end : 4] = map(fronts.__getitem__, sizes[start:end])

@@ -74,11 +74,14 @@ class Network:
         metered: bool = False,
         check_metadata: Callable[[MetadataResponse], None] = lambda metadata: None,
     ) -> None:
-        self._connection, self._clock, self._check_metadata = connection, clock, check_metadata
+        self._connection = connection
+        self._clock = clock
+        self._check_metadata = check_metadata
         self.settings = settings or NetworkSettings.of(connection.settings)
         self._pin = connection.pin or ClusterPin()
         self._checks_brokers = cluster_check.is_enabled(connection.settings)
-        self._rng, self.notice = rng or random.Random(), notice
+        self._rng = rng or random.Random()
+        self.notice = notice
         self.meter = Meter(self.now_ms) if metered else None
         self.topology = Topology()
         self._selector = selectors.DefaultSelector()
@@ -104,7 +107,8 @@ class Network:
         self._writing: set[BrokerConnection] = set()  # connections that wait until their sockets accept more data
         self._metadata_topics: set[str] | None = set()  # None: all topics
         self._create_topics = False
-        self._metadata_is_stale, self._metadata_requested = False, False
+        self._metadata_is_stale = False
+        self._metadata_requested = False
         self._next_metadata_ms = 0.0
         self.metadata_at = float("-inf")  # when the newest metadata arrived; -inf: never
         # Given once, if a broker hangs up before any metadata has arrived
@@ -145,7 +149,8 @@ class Network:
         )
 
     def _open_first(self, limit_s: float = NEVER) -> BrokerConnection:
-        deadline_ms, attempts = self.now_ms() + min(RETURN_MS, limit_s * 1000), 0
+        deadline_ms = self.now_ms() + min(RETURN_MS, limit_s * 1000)
+        attempts = 0
         connect_ms = round(min(self.settings.connect_ms, limit_s * 1000))
         openers = [partial(self._open_connection, address, connect_ms) for address in self._connection.bootstrap]
         while isinstance(connection := parallel.first_success(openers, self._notice_silence), list):
@@ -245,7 +250,8 @@ class Network:
             if in_flight := connection.in_flight:
                 self._receive(connection)
                 if connection.in_flight < in_flight:
-                    connection.received_ms, is_answered = self.now_ms(), True
+                    connection.received_ms = self.now_ms()
+                    is_answered = True
         return is_answered
 
     def wait_for_responses(self, timeout_ms: float) -> None:
@@ -299,7 +305,8 @@ class Network:
         connection = self.any_connection()
         if connection is None:
             return
-        self._metadata_is_stale, self._metadata_requested = False, True
+        self._metadata_is_stale = False
+        self._metadata_requested = True
         self._next_metadata_ms = now_ms + self.settings.retry_backoff_ms
         all_topics = self._metadata_topics is None
         topics = (
@@ -387,7 +394,8 @@ class Network:
 
     def _open_connection(self, address: Address, patience_ms: int, node: int = SEED) -> BrokerConnection:
         """Blocks. Raises Unreachable, Failure."""
-        cluster_id, expected = self._pin.cluster_id, None
+        cluster_id = self._pin.cluster_id
+        expected = None
         if self._checks_brokers and cluster_id and node != SEED:
             expected = cluster_check.ExpectedBroker(cluster_id, _node_id(node), address)
         return open_connection(address, self._connection.settings, patience_ms / 1000, self.now_ms, expected, self._pin)
@@ -411,7 +419,8 @@ class Network:
         while self._opened_connections:
             node, address, result = self._opened_connections.popleft()
             self._opening.pop(node, None)
-            key, existing = (node, address), self._connections.get(node)
+            key = (node, address)
+            existing = self._connections.get(node)
             if isinstance(result, BrokerConnection):
                 self._failures.pop(key, None)
                 self._retry_at.pop(key, None)
@@ -442,9 +451,11 @@ class Network:
     def _explain_unreachable(self, node: int, failure: Unreachable) -> Iterator[str]:
         """The messages about a broker that cannot be reached. If it never could, it may advertise a wrong address."""
         metadata_source = next((connection.named for connection in self._connections.values()), None)
-        node, has_advice = _node_id(node), isinstance(failure, cluster_check.WrongBroker)
+        node = _node_id(node)
+        has_advice = isinstance(failure, cluster_check.WrongBroker)
         if metadata_source and node != SEED and node not in self._reached_nodes and not has_advice:
-            failure, has_advice = wrong_advertised_address(failure, node, metadata_source), True
+            failure = wrong_advertised_address(failure, node, metadata_source)
+            has_advice = True
         yield f"{failure.message}; trying again"
         if has_advice:
             yield f"{failure.advice}"

@@ -50,7 +50,8 @@ class BatchProducer(Sender):
 
     def next_number(self, key: TopicPartition) -> Number:
         """The number of a partition's next batch; waits for a producer id. Raises Failure."""
-        queue, deadline_ms = self._queue_of(*key), self._network.now_ms() + self._settings.max_block_ms
+        queue = self._queue_of(*key)
+        deadline_ms = self._network.now_ms() + self._settings.max_block_ms
         while not self._producer_ids.prepare(queue):
             if self._network.now_ms() >= deadline_ms:
                 raise Unreachable(f"No broker has assigned a producer id within {self._settings.max_block_ms} ms.")
@@ -70,7 +71,9 @@ class BatchProducer(Sender):
 
         The next write to a partition that has refused records continues the numbers of the delivered ones.
         """
-        self._delivered_counts, self._refusals, self._refused_numbers = Counter(), {}, {}
+        self._delivered_counts = Counter()
+        self._refusals = {}
+        self._refused_numbers = {}
         for row in zip_longest(*batches.values()):
             while self.held_bytes > BACKLOG_BYTES:
                 self.poll(FOREVER_MS)

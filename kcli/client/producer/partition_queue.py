@@ -60,7 +60,8 @@ class QueuedBatch:
     __slots__ = ("attempts", "created_ms", "encoded", "in_flight", "may_be_in_log", "number", "size")
 
     def __init__(self, batch: Batch, created_ms: float, number: tuple[int, int, int] | None = None) -> None:
-        self.encoded, self.created_ms = batch, created_ms
+        self.encoded = batch
+        self.created_ms = created_ms
         self.number = number  # producer id, epoch, and sequence number of the first record
         self.attempts = 0
         self.in_flight = False
@@ -91,10 +92,13 @@ class PartitionQueue:
     """The queue of one partition. All queues of a producer share its `BufferUse`."""
 
     def __init__(self, topic: str, partition: int, settings: ProducerSettings, buffer_use: BufferUse) -> None:
-        self.topic, self.partition, self._settings = topic, partition, settings
+        self.topic = topic
+        self.partition = partition
+        self._settings = settings
         self.key = TopicPartition(topic, partition)
         self.producer_id = NO_ID_YET if settings.idempotence else NO_PRODUCER[0]
-        self._epoch, self._sequence = 0, 0
+        self._epoch = 0
+        self._sequence = 0
         self.current: OpenBatch | None = None
         self._opened_ms = 0.0
         self._queue: deque[QueuedBatch] = deque()
@@ -111,7 +115,8 @@ class PartitionQueue:
     def open_batch(self, now_ms: float, timestamp_ms: int) -> OpenBatch:
         """The batch that accepts records now."""
         if self.current is None:
-            self.current, self._opened_ms = OpenBatch(timestamp_ms), now_ms
+            self.current = OpenBatch(timestamp_ms)
+            self._opened_ms = now_ms
         return self.current
 
     def close(self) -> None:
@@ -179,7 +184,9 @@ class PartitionQueue:
 
     def set_producer(self, producer_id: int, epoch: int, sequence: int = 0) -> None:
         """Continue with another producer id or epoch."""
-        self.producer_id, self._epoch, self._sequence = producer_id, epoch, sequence
+        self.producer_id = producer_id
+        self._epoch = epoch
+        self._sequence = sequence
         self._epoch_is_known = self._recovering = self._sequence_is_broken = False
 
     def next_batches(self, now_ms: float, most: int, linger_ms: float) -> list[QueuedBatch]:
@@ -202,7 +209,8 @@ class PartitionQueue:
             return []
         # Batches in flight are the first of the queue: they are sent in order, and alone if one is sent first.
         stop = min(first + most, self._settings.in_flight if self._epoch_is_known else 1)
-        batches, follows_uncertain = [], first > 0 and self._queue[first - 1].may_be_in_log
+        batches = []
+        follows_uncertain = first > 0 and self._queue[first - 1].may_be_in_log
         for batch in islice(self._queue, first, stop):
             if follows_uncertain and not batch.may_be_in_log:
                 break
@@ -245,7 +253,8 @@ class PartitionQueue:
             else:
                 batch.attempts -= 1  # it only has to wait for an earlier batch
         elif batch.number and error in FENCED and not batch.may_be_in_log:
-            self._sequence_is_broken, self._epoch = True, MAX_EPOCH
+            self._sequence_is_broken = True
+            self._epoch = MAX_EPOCH
         elif error in RETRIABLE:
             batch.may_be_in_log |= error in MAY_BE_IN_LOG
             self._schedule_retry(batch, now_ms)
@@ -294,7 +303,8 @@ class PartitionQueue:
             uncertain = next((batch for batch in self._queue if batch.may_be_in_log), None)
             if uncertain:
                 return uncertain
-            self._epoch, self._sequence = self._epoch + 1, 0
+            self._epoch = self._epoch + 1
+            self._sequence = 0
             self._epoch_is_known = False
             for batch in self._queue:
                 batch.number = None
@@ -320,7 +330,8 @@ class PartitionQueue:
     def _split(self, batch: QueuedBatch) -> None:
         """Replace a batch by two halves that share its sequence numbers."""
         records = decoding.own_records(batch.encoded)
-        middle, position = len(records) // 2, self._queue.index(batch)
+        middle = len(records) // 2
+        position = self._queue.index(batch)
         self._remove(batch)
         for part, skipped in ((records[middle:], middle), (records[:middle], 0)):
             half = OpenBatch(part[0].timestamp)

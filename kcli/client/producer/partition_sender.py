@@ -47,8 +47,12 @@ class PartitionSender:
         options: ProduceOptions,
         on_result: OnResult,
     ) -> None:
-        self.queue, self.connection, self.version, self.topic = queue, connection, version, topic
-        self.options, self.on_result = options, on_result
+        self.queue = queue
+        self.connection = connection
+        self.version = version
+        self.topic = topic
+        self.options = options
+        self.on_result = on_result
         self._in_flight: list[QueuedBatch] = []
         self._request = produce_request.SingleBatchRequest(
             version, options.acks, options.timeout_ms, topic, queue.partition, options.transactional_id
@@ -66,7 +70,8 @@ class PartitionSender:
 
     def send(self, batches: Sequence[QueuedBatch], now_ms: float) -> None:
         """Send batches that the queue has returned, each in a request of its own."""
-        options, encode = self.options, self._request.encode
+        options = self.options
+        encode = self._request.encode
         requests = [encode(batch.pieces(options.attributes)) for batch in batches]
         if options.acks:
             self._in_flight += batches
@@ -109,8 +114,10 @@ def _read_results(
 
 def send_together(batches_to_send: Sequence[tuple[PartitionSender, QueuedBatch]], now_ms: float) -> None:
     """Send batches of several partitions with the same leader in one request."""
-    (first_sender, _), version = batches_to_send[0], min(sender.version for sender, _ in batches_to_send)
-    connection, options = first_sender.connection, first_sender.options
+    (first_sender, _) = batches_to_send[0]
+    version = min(sender.version for sender, _ in batches_to_send)
+    connection = first_sender.connection
+    options = first_sender.options
     batches: dict[Topic, list[tuple[int, produce_request.BatchPieces]]] = {}
     for sender, batch in batches_to_send:
         batches.setdefault(sender.topic, []).append((sender.queue.partition, batch.pieces(options.attributes)))

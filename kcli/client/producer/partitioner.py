@@ -75,8 +75,11 @@ class StickyPartitioner:
     """
 
     def __init__(self, batch_size: int, rng: random.Random, queued: Callable[[int], int] | None = None) -> None:
-        self._batch_size, self._rng, self._queued = max(batch_size, 1), rng, queued
-        self._partition, self._bytes = -1, 0
+        self._batch_size = max(batch_size, 1)
+        self._rng = rng
+        self._queued = queued
+        self._partition = -1
+        self._bytes = 0
 
     def partition(self, available: Sequence[int]) -> int:
         if len(available) == 1:

@@ -80,8 +80,10 @@ class SingleBatchRequest:
         )
         # A compact request ends with the tagged fields of the partition, the topic and the request.
         batch_end = len(empty_request) - (3 if self._compact else 0)
-        self._start, self._end = empty_request[: batch_end - (1 if self._compact else 4)], empty_request[batch_end:]
-        self._size, self._prefix = -1, b""
+        self._start = empty_request[: batch_end - (1 if self._compact else 4)]
+        self._end = empty_request[batch_end:]
+        self._size = -1
+        self._prefix = b""
         self._success = _success(version, topic, partition)
         # After that: base offset, append time and start offset; record errors, message, tagged fields; throttle time.
         self._success_layout = struct.Struct(f">{len(self._success)}sq16x4si")
@@ -97,7 +99,8 @@ class SingleBatchRequest:
 
     def success_offsets(self, responses: Iterable[Buffer | None]) -> list[int]:
         """The base offsets of the first responses, as long as they report nothing but success."""
-        offsets, layout = list[int](), self._success_layout
+        offsets = list[int]()
+        layout = self._success_layout
         for response in responses if self._compact else ():
             if response is None or len(response) < layout.size:
                 break

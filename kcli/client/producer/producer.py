@@ -52,7 +52,8 @@ class Producer(Sender):
         offsets: bool = False,
     ) -> None:
         super().__init__(network, settings, failed, delivered, identity, offsets)
-        self._timestamp_ms, self._rng = timestamp_ms, rng or random.Random()
+        self._timestamp_ms = timestamp_ms
+        self._rng = rng or random.Random()
         self._sticky: dict[str, StickyPartitioner] = {}
         self._partitions = AvailablePartitions(network, settings.max_block_ms, settings.rack)
         self._burst_batches = self._burst_bytes = 0  # closed since the last burst was sent
@@ -142,23 +143,30 @@ class Producer(Sender):
         largest = sizes[0] if has_one_size else max(sizes)
         if largest + 128 > self._largest or self._settings.round_robin:
             return False
-        sticky, time_ms, now_ms = self._sticky_partitioner(topic), self._timestamp_ms(), self._network.now_ms()
-        codec, level = self._settings.codec, self._settings.level
+        sticky = self._sticky_partitioner(topic)
+        time_ms = self._timestamp_ms()
+        now_ms = self._network.now_ms()
+        codec = self._settings.codec
+        level = self._settings.level
         # A batch is never older than its delivery time-out, which limits its time differences.
         overhead = encoding.value_overhead(largest, self._settings.delivery_ms)
         if has_one_size:
             ends: Sequence[int] = range(0, (largest + overhead) * len(sizes) + 1, largest + overhead)
         else:
             ends = list(accumulate([size + overhead for size in sizes], initial=0))
-        first, available = 0, self._partitions.of(topic)[1]
+        first = 0
+        available = self._partitions.of(topic)[1]
         while first < len(values):
             queue = self._queue_of(topic, sticky.partition(available))
             used_bytes = queue.current.size if queue.current else HEADER_SIZE
             least_stop = first if queue.current else first + 1  # a value larger than a batch gets its own
             stop = bisect_right(ends, ends[first] + queue.target_size - used_bytes, least_stop + 1) - 1
-            size, full_size = ends[stop] - ends[first], queue.target_size * FULL
+            size = ends[stop] - ends[first]
+            full_size = queue.target_size * FULL
             marks = () if mark is None else ((mark, range(first, stop)),)
-            batch_values, batch_sizes, first = values[first:stop], sizes[first:stop], stop
+            batch_values = values[first:stop]
+            batch_sizes = sizes[first:stop]
+            first = stop
             if queue.current is None and used_bytes + size - len(batch_sizes) * encoding.SPARE > full_size:
                 queue.append(encoding.encode_values(batch_values, batch_sizes, time_ms, codec, level, marks), now_ms)
             elif batch_values:
@@ -169,7 +177,8 @@ class Producer(Sender):
                     continue
             sticky.change_partition()
             if self._close_batch(queue, used_bytes + size):
-                now_ms, available = self._network.now_ms(), self._partitions.of(topic)[1]
+                now_ms = self._network.now_ms()
+                available = self._partitions.of(topic)[1]
         return True
 
     def _close_batch(self, queue: PartitionQueue, size: int) -> bool:
@@ -193,7 +202,8 @@ class Producer(Sender):
 
     def _slow_down(self) -> None:
         """When throttled, accept only as much as can be sent in time: records would expire in the buffer."""
-        buffer_use, network = self._buffer_use, self._network
+        buffer_use = self._buffer_use
+        network = self._network
         self._throttled_since = self._throttled_since or (network.now_ms(), buffer_use.delivered_bytes)
         since_ms, delivered_before = self._throttled_since
         while buffer_use.held_bytes > self._max_burst * self._settings.batch_size:
@@ -207,7 +217,8 @@ class Producer(Sender):
 
         Raises Failure: there is no room in time.
         """
-        buffer_memory, deadline_ms = self._settings.buffer_memory, self._network.now_ms() + self._settings.max_block_ms
+        buffer_memory = self._settings.buffer_memory
+        deadline_ms = self._network.now_ms() + self._settings.max_block_ms
         target_bytes = buffer_memory - min(buffer_memory // 8, self._max_burst * self._settings.batch_size)
         while self.held_bytes > target_bytes:
             remaining_ms = deadline_ms - self._network.now_ms()
@@ -223,9 +234,11 @@ class Producer(Sender):
 
     def _report_too_large(self, topic: str, chunk: RecordChunk, index: int, size: int) -> None:
         """Report a record that exceeds the maximum size."""
-        name, limit = "max.request.size", self._settings.max_request
+        name = "max.request.size"
+        limit = self._settings.max_request
         if size <= limit:
-            name, limit = "buffer.memory", self._settings.buffer_memory
+            name = "buffer.memory"
+            limit = self._settings.buffer_memory
         reason = (
             f"The message is {size} bytes when serialized which is larger than {limit}, "
             f"which is the value of the {name} configuration."

@@ -36,7 +36,8 @@ class ProducerIdSource:
     attributes = 0  # of every batch
 
     def __init__(self, network: Network, settings: ProducerSettings) -> None:
-        self._network, self._settings = network, settings
+        self._network = network
+        self._settings = settings
         self.producer: InitProducerIdResponse | None = None
         self._next_ms = 0.0
         self._requested = False

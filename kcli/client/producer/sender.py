@@ -35,7 +35,8 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.ids import ZERO_UUID
 
 MOST_AT_ONCE = 16  # batches that are created between two polls while the maximum is in flight
-AMPLE_BYTES, EASE_MS = 1 << 18, 100.0  # a sufficient backlog; the longest wait for it
+AMPLE_BYTES = 1 << 18  # a sufficient backlog
+EASE_MS = 100.0  # the longest wait for it
 QUICK_POLLS = 40  # looks for a response before sleeping: waking up takes longer than these
 FULL_POLL_MS = 2.0  # how often a busy producer attends to timers, metadata and new connections
 ROW_BYTES = 64  # the largest overhead of a batch in a request, without the topic's name
@@ -75,14 +76,17 @@ class Sender:
         identity: ProducerIdSource | None,
         offsets: bool,
     ) -> None:
-        self._network, self._settings = network, settings
-        self._failed, self._delivered = failed, delivered
+        self._network = network
+        self._settings = settings
+        self._failed = failed
+        self._delivered = delivered
         self._queues: dict[TopicPartition, PartitionQueue] = {}
         self._active: dict[PartitionQueue, None] = {}  # queues that are not empty, in the order in which they last sent
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
         self._senders_made_for = 0, 0  # the state that the senders were created for
-        self._flushing, self._wants_offsets = False, offsets
+        self._flushing = False
+        self._wants_offsets = offsets
         self._linger_ms = float(settings.linger_ms)  # how long open batches wait at present
         self._expire_ms = 0.0
         self._has_new_results = False  # a batch was delivered or given up since `poll` was called
@@ -183,7 +187,8 @@ class Sender:
         batch_count = (self._settings.in_flight + self._max_burst) * self._network.connection_count
         target_bytes = max(AMPLE_BYTES, batch_count * self._settings.batch_size)
         quick_polls = QUICK_POLLS if self._settings.acks and self._has_one_broker else 0
-        deadline_ms, empty_polls = self._network.now_ms() + EASE_MS, 0
+        deadline_ms = self._network.now_ms() + EASE_MS
+        empty_polls = 0
         while (held_bytes := self.held_bytes) > target_bytes and (
             remaining_ms := deadline_ms - self._network.now_ms()
         ) > 0:
@@ -233,7 +238,8 @@ class Sender:
             self._producer_ids.request_id()
         if self._producer_ids.must_abandon:
             self.abandon()
-        now_ms, any_sent = self._network.now_ms(), False
+        now_ms = self._network.now_ms()
+        any_sent = False
         self._network.receive_after_pause(now_ms)
         if len(self._active) == 1:
             (queue,) = self._active
@@ -291,7 +297,9 @@ class Sender:
 
         Returns None if there is no leader, or no connection to it yet.
         """
-        network, producer_ids, settings = self._network, self._producer_ids, self._settings
+        network = self._network
+        producer_ids = self._producer_ids
+        settings = self._settings
         leader = network.topology.leader(queue.topic, queue.partition)
         if leader is None:
             network.refresh_metadata()

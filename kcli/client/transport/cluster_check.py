@@ -60,7 +60,14 @@ def check_broker(
     request = ApiVersionsRequest("kcli", __version__, expected.cluster_id, expected.node)
     broker = "{}:{}".format(*expected.address)
     try:
-        response = sockets.request(connected, deadline, ApiKey.API_VERSIONS, CHECKED_SINCE, client_id, request)
+        response = sockets.request(
+            connected=connected,
+            deadline=deadline,
+            key=ApiKey.API_VERSIONS,
+            version=CHECKED_SINCE,
+            client_id=client_id,
+            message=request,
+        )
     except (OSError, Malformed) as error:
         raise Unreachable(f"The broker at {broker} did not answer ApiVersions") from error
     if response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:

@@ -72,8 +72,10 @@ def open_session(address: Address, settings: Mapping[str, str], timeout_s: float
 def _session(protocol: str, address: Address, settings: Mapping[str, str], timeout_s: float) -> Session:
     login = _log_in(settings, address) if protocol.startswith("SASL") else None
     tls_context = _tls_context(settings) if protocol.endswith("SSL") else None
-    buffer_sizes, deadline = _buffer_sizes(settings), Deadline(timeout_s)
-    connected, lifetime_ms = _connect(_routed(address, settings), deadline, buffer_sizes, tls_context), 0
+    buffer_sizes = _buffer_sizes(settings)
+    deadline = Deadline(timeout_s)
+    connected = _connect(_routed(address, settings), deadline, buffer_sizes, tls_context)
+    lifetime_ms = 0
     try:
         if tls_context:
             _start_tls(cast("ssl.SSLSocket", connected), address, deadline)
@@ -107,7 +109,8 @@ def early_end(address: Address, error: OSError, during: str) -> Failure:
 
     With TLS 1.3, a broker rejects a missing or wrong client certificate only after the handshake.
     """
-    broker, reason = f"{address[0]}:{address[1]}", str(getattr(error, "reason", None) or "")
+    broker = f"{address[0]}:{address[1]}"
+    reason = str(getattr(error, "reason", None) or "")
     if "ALERT" in reason:
         return _tls_failure(
             f"The broker at {broker} rejects this client: {_reason_text(reason)}",
@@ -241,14 +244,22 @@ def _authenticate(
 
     mechanism, conversation = login
     broker = f"{address[0]}:{address[1]}"
-    name, lifetime_ms = client_id(settings), 0
+    name = client_id(settings)
+    lifetime_ms = 0
     try:
         _, versions = frames.decode_first_api_versions(
-            _exchange(connected, deadline, ApiKey.API_VERSIONS, 0, name, b"")
+            _exchange(
+                connected=connected, deadline=deadline, key=ApiKey.API_VERSIONS, version=0, client_id=name, body=b""
+            )
         )
         handshake_request = SaslHandshakeRequest(mechanism)
         handshake: SaslHandshakeResponse = request(
-            connected, deadline, ApiKey.SASL_HANDSHAKE, 1, name, handshake_request
+            connected=connected,
+            deadline=deadline,
+            key=ApiKey.SASL_HANDSHAKE,
+            version=1,
+            client_id=name,
+            message=handshake_request,
         )
         if handshake.error_code:
             mechanisms = ", ".join(handshake.mechanisms) or "none"

@@ -84,10 +84,13 @@ def open_stopped_cluster(cluster: LocalCluster) -> Iterator["StoppedCluster"]:
 
 class StoppedCluster:
     def __init__(self, cluster: LocalCluster, nodes: Sequence[StoppedNode]) -> None:
-        self._cluster, self._nodes = cluster, {node.id: node for node in nodes}
-        self._clock, self._rng = SystemClock(), SystemRng()
+        self._cluster = cluster
+        self._nodes = {node.id: node for node in nodes}
+        self._clock = SystemClock()
+        self._rng = SystemRng()
         self._writable: dict[TopicPartition, PartitionLog] = {}
-        self._syncs, self._bytes_since_checkpoint = BackgroundSyncs(), 0
+        self._syncs = BackgroundSyncs()
+        self._bytes_since_checkpoint = 0
         self._is_consistent = True
         # Like a new leader of the quorum, this continues the most recent log: that has all committed records.
         voters = [node for node in nodes if node.config.is_controller]
@@ -136,7 +139,8 @@ class StoppedCluster:
 
     def last_record(self, key: TopicPartition, before: int) -> tuple[int, int] | None:
         """The last offset of the last batch with records before an offset, and its leader epoch."""
-        log, offset = self._longest_replica(key).logs.get(*key), before - 1
+        log = self._longest_replica(key).logs.get(*key)
+        offset = before - 1
         for _ in range(MAX_EMPTY_BATCHES):
             if log is None or offset < log.log_start_offset or not (data := log.read(offset, 1, before).data):
                 break
@@ -178,7 +182,8 @@ class StoppedCluster:
         self._create(definitions)
 
     def _create(self, definitions: Mapping[TopicId, CreatableTopic]) -> None:
-        static, ignores_case = self._controller.config.static, self._controller.logs.ignores_case
+        static = self._controller.config.static
+        ignores_case = self._controller.logs.ignores_case
         self._image = metadata_changes.create_topics(
             self._image, static, definitions, self._rng.below, ignores_case=ignores_case
         )
@@ -204,10 +209,12 @@ class StoppedCluster:
 
     def save_metadata(self) -> None:
         """Call it once."""
-        ends, now_ms = [node.metadata_end for node in self._nodes.values()], self._clock.timestamp_ms()
+        ends = [node.metadata_end for node in self._nodes.values()]
+        now_ms = self._clock.timestamp_ms()
         # Elections begin with epoch 1: in epoch 0 a log has no records.
         snapshot = SnapshotId(max(end.end_offset for end in ends) + 1, max(1, *(end.epoch for end in ends)))
-        records, version = image_records(self._image), self._image.metadata_version
+        records = image_records(self._image)
+        version = self._image.metadata_version
         data = metadata_snapshots.file_bytes(
             records, (), version, epoch=snapshot.epoch, last_timestamp_ms=now_ms, now_ms=now_ms
         )
@@ -225,7 +232,8 @@ class StoppedCluster:
 
     def open_log(self, key: TopicPartition, start: int = 0) -> None:
         """Open the log of the chosen leader, after `save_metadata`. If it has no records, it begins at `start`."""
-        node, topic = self._longest_replica(key), self._image.topics[key.topic]
+        node = self._longest_replica(key)
+        topic = self._image.topics[key.topic]
         with self._changing_logs():
             log = node.logs.get(*key)
             if log is None:
@@ -250,7 +258,8 @@ class StoppedCluster:
 
         verified  the headers of all batches, if the caller has checked their CRCs
         """
-        log, now_ms = self._writable[key], self._clock.timestamp_ms()
+        log = self._writable[key]
+        now_ms = self._clock.timestamp_ms()
         with self._changing_logs():
             log.append_as_follower(batches, now_ms, verified=verified)
             log.hw = log.leo
@@ -269,9 +278,11 @@ class StoppedCluster:
 
     def commit_offsets(self, group: str, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
         """Write committed offsets. The group's `offsets_partition` must have a chosen leader."""
-        key, now_ms = self.offsets_partition(group), self._clock.timestamp_ms()
+        key = self.offsets_partition(group)
+        now_ms = self._clock.timestamp_ms()
         self.open_log(key)
-        log, records = self._writable[key], []
+        log = self._writable[key]
+        records = []
         for (topic, partition), committed in offsets.items():
             stored = StoredOffset(*committed, now_ms, topic_id=self._image.topics[topic].topic_id)
             records.append(batch.Record(0, now_ms, *offset_record(group, topic, partition, stored)))

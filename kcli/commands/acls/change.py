@@ -44,7 +44,8 @@ class Acls(ClusterResources[Acl, bool]):
         return errors | {removals[removal]: count for removal, count in counts.items() if isinstance(count, Refused)}
 
     def name(self, key: Acl) -> str:
-        entry, pattern = key.entry, key.pattern
+        entry = key.entry
+        pattern = key.pattern
         return f"the ACL {entry.permission} {entry.principal} {entry.operation} on {pattern.kind} {pattern.name}"
 
     def to_entry(self, former: Mapping[Acl, bool], new: Mapping[Acl, bool]) -> Document | None:

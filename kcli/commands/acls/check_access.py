@@ -43,7 +43,8 @@ def check(
     patterns = plan.patterns(resources)
     if not patterns:
         raise Usage("Specify a resource, e.g. --topic or --group")
-    parsed_principal, verdicts = parse_principal(principal), []
+    parsed_principal = parse_principal(principal)
+    verdicts = []
     settings = authorizer.settings(admin)
     for pattern in patterns:
         for word in operation:

@@ -24,7 +24,9 @@ def _pattern(pattern: ResourcePattern) -> str:
 
 
 def _entry(entry: AclEntry) -> str:
-    host, operation, permission = entry.host, entry.operation, entry.permission
+    host = entry.host
+    operation = entry.operation
+    permission = entry.permission
     return f"(principal={entry.principal}, host={host}, operation={operation}, permissionType={permission})"
 
 
@@ -92,7 +94,8 @@ def history(former: Sequence[Acl], new: Sequence[Acl]) -> str:
 
 def _short(acl: Acl) -> str:
     pattern, entry = acl
-    kind, name = pattern.kind.lower().replace("_", " "), "" if pattern.name == CLUSTER else f" {pattern.name}"
+    kind = pattern.kind.lower().replace("_", " ")
+    name = "" if pattern.name == CLUSTER else f" {pattern.name}"
     prefixed = "..." if pattern.match == "PREFIXED" else ""
     host = "" if entry.host == EVERY else f" from {entry.host}"
     return f"{entry.permission.lower()} {entry.principal} {_typed(entry.operation)} on {kind}{name}{prefixed}{host}"

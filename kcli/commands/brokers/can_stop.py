@@ -60,7 +60,8 @@ def can_stop(connection: Connection, request: StopRequest) -> Report:
 
 
 def _report(outage: Outage, snapshot: Snapshot, racks: Sequence[str], *, has_waited: bool) -> Report:
-    brokers, silent = {broker.id for broker in snapshot.brokers}, snapshot.contact_problems.keys()
+    brokers = {broker.id for broker in snapshot.brokers}
+    silent = snapshot.contact_problems.keys()
     subject = outage_text.node_names(outage.nodes, "broker" if brokers.issuperset(outage.nodes) else "node")
     advice = []
     if racks and outage.quorum and (separate := {*outage.quorum.voters} - brokers - {*outage.nodes}):

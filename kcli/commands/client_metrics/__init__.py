@@ -27,7 +27,8 @@ EXAMPLES = """
     kcli client-metrics --received --metrics org.apache.kafka.producer.request.latency
 """
 ACTIONS = ("alter", "delete", "describe", "list")
-KIND, SOURCE = "client-metrics", "DYNAMIC_CLIENT_METRICS_CONFIG"
+KIND = "client-metrics"
+SOURCE = "DYNAMIC_CLIENT_METRICS_CONFIG"
 
 
 def check_options(given: Given) -> None:

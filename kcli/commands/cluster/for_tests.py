@@ -73,13 +73,15 @@ def compact(
     """
     from kcli.cluster import log_cleanup
 
-    cluster, topics = cluster_under_test(path), [*dict.fromkeys(topics)]
+    cluster = cluster_under_test(path)
+    topics = [*dict.fromkeys(topics)]
     policy = log_cleanup.DELETE_POLICY if retention else log_cleanup.COMPACT_POLICY
     if dry_run:
         log_cleanup.check_topics(cluster, topics, policy, timeout_s)
         return dry_runs.report(f"{'apply the retention of' if retention else 'compact'} {topic}" for topic in topics)
     approve_change(cluster)
-    text, rows = "", []
+    text = ""
+    rows = []
     for (topic, index), (start, end) in log_cleanup.clean_up(cluster, topics, policy, timeout_s).items():
         text += f"{topic}-{index} begins at offset {start}" if retention else f"{topic}-{index} is compacted"
         text += f"; its end offset is {end}.\n"
@@ -188,7 +190,10 @@ def wait(
         raise Usage("--group is empty.", "Is a shell variable unset?")
     if topics and not consumed:
         raise Usage("--topic requires --consumed")
-    cluster, text, member_count, rows = cluster_under_test(path), "", None, None
+    cluster = cluster_under_test(path)
+    text = ""
+    member_count = None
+    rows = None
     if members is not None or not consumed:
         state = waiting.wait_for_group(cluster, group, members, timeout_s)
         member_count = len(state.client_ids)

@@ -46,7 +46,8 @@ def leader(name: str, to: int | None, timeout_s: float, path: str | None) -> Rep
     topic, _, number = name.rpartition("-")
     if not (topic and number.isascii() and number.isdigit() and len(number) <= MAX_DIGITS):
         raise Usage(f"'{name}' is not a partition.", "Use the format TOPIC-PARTITION, such as orders-0.")
-    cluster, partition = cluster_under_test(path), int(number)
+    cluster = cluster_under_test(path)
+    partition = int(number)
     if to is not None:
         approve_change(cluster)
         leaders.move_leader(cluster, topic, partition, to, timeout_s)
@@ -71,7 +72,8 @@ def coordinator(
     """
     if group is None and transactional_id is None:
         raise Usage("one of the arguments --group --transactional-id is required")
-    cluster, subject = cluster_under_test(path), leaders.Coordinated(group, transactional_id)
+    cluster = cluster_under_test(path)
+    subject = leaders.Coordinated(group, transactional_id)
     if to is not None:
         approve_change(cluster)
         leaders.move_coordinator(cluster, subject, to, timeout_s)

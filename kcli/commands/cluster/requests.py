@@ -66,7 +66,8 @@ def requests(
     if not any(folder.is_alive for folder in cluster.folders()):
         raise Failure("No node is running.", f"Start them with: kcli cluster up{local.dir_option(cluster)}")
     until = "until Ctrl-C" if duration_s == math.inf else f"for {duration_s:g} s (--follow: until Ctrl-C)"
-    count, signals = 0, list[int]()
+    count = 0
+    signals = list[int]()
     try:
         with (
             Recording(cluster, split_requests(request), **selection) as recording,
@@ -91,7 +92,8 @@ def _watch(recording: Recording, duration_s: float, signals: Sequence[int]) -> I
     """
     deadline = time.monotonic() + duration_s
     while True:
-        is_over, had_gaps = bool(signals) or time.monotonic() >= deadline, recording.has_gaps
+        is_over = bool(signals) or time.monotonic() >= deadline
+        had_gaps = recording.has_gaps
         recorded = recording.take()
         if recording.has_gaps and not had_gaps:
             print_message(

@@ -24,14 +24,17 @@ from kcli.errors import SUCCESS, Failure, Usage
 from kcli.printing import print_message
 from kcli.testing import Cluster
 
-BOOTSTRAP_VARIABLE, REGISTRY_VARIABLE = "KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL"
+BOOTSTRAP_VARIABLE = "KAFKA_BOOTSTRAP_SERVERS"
+REGISTRY_VARIABLE = "SCHEMA_REGISTRY_URL"
 EXAMPLES = """
     kcli cluster run -- mvn test
     kcli cluster run --brokers 3 --manifest kafka.yaml -- go test ./...
     kcli cluster run --api-versions 2.8 -- npm test
 """
 # The exit codes of shells.
-NOT_EXECUTABLE, NOT_FOUND, AFTER_SIGNAL = 126, 127, 128
+NOT_EXECUTABLE = 126
+NOT_FOUND = 127
+AFTER_SIGNAL = 128
 FROM_KEYBOARD = signal.SIGINT, signal.SIGQUIT
 PASSED_ON = (*FROM_KEYBOARD, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
 STDIN = 0

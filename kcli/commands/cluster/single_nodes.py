@@ -38,7 +38,8 @@ def start(nodes: Sequence[int], path: str | None) -> Report:
 @options.output
 def stop(nodes: Sequence[int], path: str | None) -> Report:
     """Stop nodes one at a time, with a controlled shutdown (SIGTERM)."""
-    cluster, text = existing_cluster(path), ""
+    cluster = existing_cluster(path)
+    text = ""
     with cluster.locked():
         for folder in chosen_nodes(cluster, nodes):
             was_running = folder.is_alive
@@ -95,7 +96,8 @@ def logs(node: int, follow: bool, path: str | None) -> None:
 def _signal_nodes(
     path: str | None, nodes: Sequence[int], send_signal: Callable[[NodeFolder], bool], result: str
 ) -> Report:
-    cluster, text = existing_cluster(path), ""
+    cluster = existing_cluster(path)
+    text = ""
     with cluster.locked():
         for folder in chosen_nodes(cluster, nodes):
             if not send_signal(folder):

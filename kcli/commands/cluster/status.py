@@ -60,7 +60,8 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
     summary += other_target(bootstrap) + api_versions.status_line(cluster)
     if partition := cluster.partition_text():
         summary += f"network partition: {partition} (end it with: kcli cluster heal{local.dir_option(cluster)})\n"
-    data, failures = status_text.status_data(rows, cluster.path, bootstrap, partition), list[str]()
+    data = status_text.status_data(rows, cluster.path, bootstrap, partition)
+    failures = list[str]()
     try:
         rules = faults.list_rules(cluster)
         summary += fault_text.status_lines(rules, local.dir_option(cluster))
@@ -72,7 +73,9 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
 
 def _list_clusters() -> Report:
     """The states of the processes of all clusters. No node is asked, so that one that hangs delays nothing."""
-    rows_by_path, data, failures = {}, [], []
+    rows_by_path = {}
+    data = []
+    failures = []
     for path in known_clusters.cluster_folders():
         try:
             cluster = LocalCluster(path)

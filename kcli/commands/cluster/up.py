@@ -117,7 +117,8 @@ def up(
     Ctrl-C during startup stops the nodes that this command started. With --from, it first clones topics from another
     cluster; kcli cluster pull updates them later.
     """
-    cluster, settings = cluster_at(path), node_settings.parse_config(config)
+    cluster = cluster_at(path)
+    settings = node_settings.parse_config(config)
     release = None if api_versions is None else offered_versions.parse_release(api_versions)
     with cluster.locked():
         if clone_request:  # it is repeated after an interruption at any moment
@@ -210,7 +211,8 @@ def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
 
     membership.warn_unknown_settings(settings)
     for folder in cluster.folders():
-        current, changes = folder.load_settings(), node_settings.config_of_node(settings, folder.node)
+        current = folder.load_settings()
+        changes = node_settings.config_of_node(settings, folder.node)
         if current | changes == current:
             continue
         if folder.is_alive:

@@ -33,7 +33,8 @@ EXAMPLES = """
 """
 ACTIONS = {"describe": "Show the configs of an entity.", "alter": "Change the configs of an entity."}
 # These are keys in click's context.
-ENTITIES, LINE = "kcli.configs.entities", "kcli.configs.line"
+ENTITIES = "kcli.configs.entities"
+LINE = "kcli.configs.line"
 
 
 class _Tool(options.ToolWithSubcommands):

@@ -86,7 +86,8 @@ def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Repor
 def _alter_configs(
     configs: Configs, new: Mapping[str, str], deleted: Sequence[str], *, dry_run: bool, yes: bool
 ) -> Report:
-    admin, names = configs.admin, (*new, *deleted)
+    admin = configs.admin
+    names = (*new, *deleted)
     if not new.keys().isdisjoint(deleted):
         raise Refused(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
     change = configs.plan({**new, **dict.fromkeys(deleted)})

@@ -38,7 +38,9 @@ def _describe_settings(
     names = entities.names or _all_names(admin, kind, controllers=controllers)
     answers = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
     every = every or bool(only)
-    text, data, configs_by_name = "", [], {}
+    text = ""
+    data = []
+    configs_by_name = {}
     for name in names:
         answer = answers[ConfigResource(KINDS[kind], name)]
         text += render.heading(kind, name, every=every)

@@ -31,7 +31,8 @@ SHORT = ("topic", "client", "user", "broker", "broker-logger", "ip", "group", "c
 DEFAULTS = {"client-defaults": "clients", "user-defaults": "users", "broker-defaults": "brokers", "ip-defaults": "ips"}
 WITH_DEFAULT = frozenset(DEFAULTS.values())
 SCRAM = ("SCRAM-SHA-256", "SCRAM-SHA-512")
-MIN_ITERATIONS, MAX_ITERATIONS = 4096, 16384
+MIN_ITERATIONS = 4096
+MAX_ITERATIONS = 16384
 OWN_SOURCES = {
     "topics": "DYNAMIC_TOPIC_CONFIG",
     "brokers": "DYNAMIC_BROKER_CONFIG",
@@ -192,7 +193,8 @@ def quota_filter(entities: ConfigEntities) -> dict[str, str | bool | None]:
 
 def for_passwords(entities: ConfigEntities, new: Iterable[str], deleted: Iterable[str]) -> bool:
     """Whether passwords are to change, not quotas. Raises Setup: the entity has no such settings."""
-    new, deleted = list(new), list(dict.fromkeys(deleted))
+    new = list(new)
+    deleted = list(dict.fromkeys(deleted))
     if "ips" in entities.types:
         if unknown := [name for name in (*new, *deleted) if name not in IP_QUOTAS]:
             raise Setup(

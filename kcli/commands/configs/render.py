@@ -57,7 +57,8 @@ def nobody(kind: str, name: str) -> str:
 
 def completed(entities: ConfigEntities) -> str:
     """Like Kafka's tool, this names only the first of two entities."""
-    kind, name = entities.types[0], entities.names[0]
+    kind = entities.types[0]
+    name = entities.names[0]
     if not name:
         return f"Completed updating default config for {kind} in the cluster.\n"
     return f"Completed updating config for {kind[:-1]} {name}.\n"

@@ -108,7 +108,8 @@ def diff(
             "Example: kcli configs diff --topic a --topic b",
         )
     plan.check_broker("brokers", broker)
-    left, right = entities[0], entities[-1]
+    left = entities[0]
+    right = entities[-1]
     with ExitStack() as stack:
         other_admin = admin
         if other_context is not None:

@@ -19,7 +19,10 @@ from kcli.printing import print_message
 from kcli.report import Report
 
 EXAMPLES = "kcli connect-internal-topics create --worker-config connect-distributed.properties"
-BAD_SETTINGS, NOT_CREATED = 2, 3  # exit codes
+# Exit codes.
+BAD_SETTINGS = 2
+NOT_CREATED = 3
+
 NOT_AUTHORIZED = ("TOPIC_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED")
 INVALID_SETTINGS = ("INVALID_CONFIG", "INVALID_REPLICATION_FACTOR", "INVALID_TOPIC_EXCEPTION", *NOT_AUTHORIZED)
 TIMED_OUT = (

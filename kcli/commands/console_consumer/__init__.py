@@ -59,7 +59,8 @@ DEPRECATED = {
     "consumer.config": "command-config",
 }
 # The formats of keys whose bytes follow from --key.
-NUMBER_FORMATS, TEXT_FORMATS = ("int", "long", "double"), (None, "auto", "text", "bytes", "uuid")
+NUMBER_FORMATS = ("int", "long", "double")
+TEXT_FORMATS = (None, "auto", "text", "bytes", "uuid")
 # These records are held in memory until the search ends.
 MAX_NEWEST = 1_000_000
 GROUP_ADVICE = "A group consumer starts at its committed offsets, and has no end position."
@@ -318,7 +319,8 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
 
 def _key_bytes(request: ConsumerRequest) -> bytes | None:
     """The bytes of --key, by which a producer chooses the partition, or None if they are not known."""
-    typed, named = request.key, request.printing.formats
+    typed = request.key
+    named = request.printing.formats
     if typed is None or named.key_schema is not None:
         return None
     if named.key_format is None or named.key_format not in NUMBER_FORMATS:

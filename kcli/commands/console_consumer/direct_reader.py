@@ -43,8 +43,13 @@ class DirectReader(TaskReader):
         )
 
     def _read(self) -> None:
-        task, network, printer, read_range = self._task, self._network, self.printer, self._task.range
-        fetcher, subscription, leaderless = self._fetcher, self._subscription, self._leaderless
+        task = self._task
+        network = self._network
+        printer = self.printer
+        read_range = self._task.range
+        fetcher = self._fetcher
+        subscription = self._subscription
+        leaderless = self._leaderless
         start_ms = idle_since_ms = network.now_ms()
         has_started = False
         while printer.remaining > 0:
@@ -52,7 +57,8 @@ class DirectReader(TaskReader):
             wait_ms = min(subscription.wait_ms, read_range.look_up(fetcher, network.now_ms()), leaderless.check())
             now_ms = network.now_ms()
             if not has_started and fetcher.has_positions:
-                has_started, idle_since_ms = True, now_ms
+                has_started = True
+                idle_since_ms = now_ms
                 if read_range.waits_for_new_records and options.is_short_form_on_terminal():
                     network.notice(WAITING)
             timeout_ms = task.timeout_ms

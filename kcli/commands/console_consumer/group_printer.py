@@ -69,7 +69,9 @@ class GroupPrinter(Printer, GroupListener):
         self._queue = OutputQueue()
 
     def _write_some(self) -> None:
-        text, written, start_ms = memoryview(self._queue.text()), 0, self._now_ms()
+        text = memoryview(self._queue.text())
+        written = 0
+        start_ms = self._now_ms()
         try:
             while written < len(text) and self._now_ms() < start_ms + CHECK_MS:
                 written += self._out.write(text[written:], CHECK_MS)

@@ -35,7 +35,8 @@ class MemberReader(TaskReader):
         self._out = out
         self._check = check
         self._now_ms = network.now_ms
-        self._idle_since_ms, self._is_explained = 0.0, False
+        self._idle_since_ms = 0.0
+        self._is_explained = False
         self.printer = GroupPrinter(
             task.formatter, task.filter, task.max_records, skip=task.skip, out=out, check=check, now_ms=network.now_ms
         )
@@ -46,12 +47,16 @@ class MemberReader(TaskReader):
         )
 
     def _read(self) -> None:
-        printer, member, timeout_ms = self.printer, self._member, self._task.timeout_ms
-        idle_since_ms, current_timeout_ms = self._now_ms(), max(timeout_ms, START_TIMEOUT_MS)
+        printer = self.printer
+        member = self._member
+        timeout_ms = self._task.timeout_ms
+        idle_since_ms = self._now_ms()
+        current_timeout_ms = max(timeout_ms, START_TIMEOUT_MS)
         while printer.remaining > 0:
             self._check()
             if member.seen and current_timeout_ms != timeout_ms:
-                idle_since_ms, current_timeout_ms = self._now_ms(), timeout_ms
+                idle_since_ms = self._now_ms()
+                current_timeout_ms = timeout_ms
             deadline_ms = idle_since_ms + current_timeout_ms
             has_records = member.poll(max(min(deadline_ms - self._now_ms(), self._leaderless.check()), 0))
             while printer.remaining > 0 and (chunk := member.next_chunk()):
@@ -78,7 +83,8 @@ class MemberReader(TaskReader):
             return
         self._is_explained = True
         assert self._task.group
-        group, topic = self._task.group.group, self._task.selection.topic
+        group = self._task.group.group
+        topic = self._task.selection.topic
         scope = ("--all-topics",) if topic is None else ("--topic", topic)
         self._warn(
             Failure(

@@ -89,7 +89,8 @@ class Printer:
 
     def _count_hidden_matches(self, records: Sequence[Record]) -> None:
         """Count the records that have a searched text only in a part that is not printed beside their value."""
-        parts, prints_headers = self._formatter.parts, self._formatter.prints_headers
+        parts = self._formatter.parts
+        prints_headers = self._formatter.prints_headers
         if not self._filter.texts or "value" not in parts or ("key" in parts and prints_headers):
             return
         for record in records:
@@ -135,7 +136,9 @@ class Printer:
 
     def _print_one_by_one(self, source: Source, records: Sequence[Record], next_offset: int) -> None:
         """Print records of which some are unprintable. Raises UnprintableRecord, unless they are skipped."""
-        printed, texts, skipped = list[Record](), list[bytes](), list[str]()
+        printed = list[Record]()
+        texts = list[bytes]()
+        skipped = list[str]()
         unprintable: Failure | None = None
         for record in records:
             try:

@@ -54,7 +54,8 @@ class ReadRange:
         if until_time is not None:
             self._end_ms = parse_time(until_time, offset_option="--until-offset", start=start.when)
         self._until_offset = until_offset
-        self._until_end, self._committed = until_end, committed
+        self._until_end = until_end
+        self._committed = committed
         self._time_ms = parse_time(start.when, offset_option="--from-offset") if start.when else 0
         if self._end_ms is not None and self._time_ms > self._end_ms:
             raise Setup(f"The start {start.when} is after --until {until_time}", "The range is empty.")

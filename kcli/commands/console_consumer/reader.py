@@ -68,7 +68,8 @@ class TaskReader(ConsoleReader):
         return SUCCESS
 
     def _closing_lines(self) -> list[str]:
-        task, count = self._task, self.printer.count
+        task = self._task
+        count = self.printer.count
         lines = self._count_lines(count, is_explained=not task.filter.selects_all)
         if not task.filter.selects_all:
             lines.append(self.printer.searched.summary(count, self._coverage(), is_limited=self.printer.remaining <= 0))

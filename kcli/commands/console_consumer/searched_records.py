@@ -41,15 +41,18 @@ class SearchedRecords:
         self.hidden_matches = Counter[str]()
         self._count = 0
         self._partitions = set[TopicPartition]()
-        self._first_ms, self._last_ms = inf, -inf
+        self._first_ms = inf
+        self._last_ms = -inf
 
     def add(self, batch: FetchedBatch) -> None:
         head = batch.head
         if batch.is_whole and not head.has_delete_horizon:
-            count, times = head.count, [head.max_timestamp] + ([] if head.has_append_time else [head.base_timestamp])
+            count = head.count
+            times = [head.max_timestamp] + ([] if head.has_append_time else [head.base_timestamp])
         else:
             records = batch.records()
-            count, times = len(records), [record.timestamp for record in records]
+            count = len(records)
+            times = [record.timestamp for record in records]
         self._count += count
         self._partitions.add(batch.key)
         for time in times:
@@ -81,7 +84,8 @@ class SearchedRecords:
         if coverage.leaderless:
             sentences.append(f"Skipped offline partitions: {partition_names(sorted(coverage.leaderless))}.")
         if coverage.deleted:
-            offsets, names = sum(coverage.deleted.values()), partition_names(sorted(coverage.deleted))
+            offsets = sum(coverage.deleted.values())
+            names = partition_names(sorted(coverage.deleted))
             sentences.append(
                 f"Skipped because records were deleted during the search: {count_of(offsets, 'offset')} of {names}."
             )

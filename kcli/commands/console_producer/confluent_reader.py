@@ -32,7 +32,9 @@ class ConfluentReader:
     """Reads lines as Confluent's script for this type of schema does. The properties include the topic."""
 
     def __init__(self, schema_type: str, properties: Mapping[str, str], registry: RegistryClient) -> None:
-        self._schema_type, self._properties, self._registry = schema_type, properties, registry
+        self._schema_type = schema_type
+        self._properties = properties
+        self._registry = registry
 
     def encoders(self) -> dict[str, Encoder]:
         """By KEY and VALUE. Raises Failure."""
@@ -97,7 +99,8 @@ class ConfluentReader:
         return self._properties.get(f"{part}.schema.full.name", "").strip() or None
 
     def _subject(self, part: str, schema: Schema) -> str:
-        topic, setting = self._properties["topic"], f"{part}.subject.name.strategy"
+        topic = self._properties["topic"]
+        setting = f"{part}.subject.name.strategy"
         match self._properties.get(setting, "TopicNameStrategy").rpartition(".")[2]:
             case "TopicNameStrategy":
                 return f"{topic}-{part}"

@@ -23,9 +23,11 @@ class EncodingParser:
 
     def __init__(self, parser: LineParser, encoders: Mapping[str, Encoder]) -> None:
         self.splitter = parser.splitter
-        self._parser, self._encoders = parser, encoders
+        self._parser = parser
+        self._encoders = encoders
         self._replaced_headers = {framing.HEADERS[part] for part in encoders}
-        self._warned, self._warnings = set[str](), list[str]()
+        self._warned = set[str]()
+        self._warnings = list[str]()
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:
         """The record of a line, or None if the line is empty. Raises Failure if it is invalid."""
@@ -33,10 +35,12 @@ class EncodingParser:
         if record is None:
             return None
         headers = [header for header in record.headers if header[0] not in self._replaced_headers]
-        key, value = self._encode(KEY, record, number, headers), self._encode(VALUE, record, number, headers)
+        key = self._encode(KEY, record, number, headers)
+        value = self._encode(VALUE, record, number, headers)
         if key is not None and value is None and KEY in self._encoders:
             self._check_tombstone(key, record.printed.get(KEY, _NOT_PRINTED), number)
-        warnings, self._warnings = (*record.warnings, *self._warnings), []
+        warnings = (*record.warnings, *self._warnings)
+        self._warnings = []
         return record._replace(key=key, value=value, headers=tuple(headers), warnings=warnings)
 
     def parse_together(self, lines: Sequence[bytes]) -> None:
@@ -46,7 +50,8 @@ class EncodingParser:
         self, part: str, record: ParsedRecord, number: int, headers: list[tuple[str, bytes | None]]
     ) -> bytes | None:
         """If a header names the schema, it is added to `headers`."""
-        encoder, text = self._encoders.get(part), record.key if part == KEY else record.value
+        encoder = self._encoders.get(part)
+        text = record.key if part == KEY else record.value
         if encoder is None or text is None:
             return text
         printed = record.printed.get(part, _NOT_PRINTED)

@@ -159,8 +159,8 @@ class LineSender:
     def _input_lines(self, network: Network, producer: Producer) -> Iterable[list[bytes]]:
         if self._single_value is not None:
             return [[self._single_value]]
-        splitter, stopped = self._lines.splitter, lambda: self._is_stopping
-        return standard_input.lines(network, producer, splitter, stopped, self._warn, self._editor)
+        splitter = self._lines.splitter
+        return standard_input.lines(network, producer, splitter, lambda: self._is_stopping, self._warn, self._editor)
 
     def _check_for_printed_records(self, first_line: bytes) -> None:
         """Warn that whole printed records become values. Raises Failure: --output json shows a misunderstanding."""
@@ -182,7 +182,8 @@ class LineSender:
 
     def _close_editor(self) -> None:
         """Restore the terminal: from now on Ctrl-C sends a signal again."""
-        editor, self._editor = self._editor, None
+        editor = self._editor
+        self._editor = None
         if editor:
             editor.close()
             self._editor_error = editor.error

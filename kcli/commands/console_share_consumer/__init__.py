@@ -108,12 +108,12 @@ def command(request: ShareConsumerRequest) -> int:
 def _task(request: ShareConsumerRequest, connection: Connection, group: str) -> reader.ShareTask:
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
     return reader.ShareTask(
-        request.topic,
-        ShareSettings.of(connection.settings, group),
-        formatter_options.create_formatter(request.printing, connection, request.topic),
-        REJECT if request.reject else RELEASE if request.release else ACCEPT,
-        max_records,
-        timeout_ms,
+        topic=request.topic,
+        settings=ShareSettings.of(connection.settings, group),
+        formatter=formatter_options.create_formatter(request.printing, connection, request.topic),
+        kind=REJECT if request.reject else RELEASE if request.release else ACCEPT,
+        max_records=max_records,
+        timeout_ms=timeout_ms,
         rejects=request.reject_message_on_error,
         systest=request.enable_systest_events,
     )

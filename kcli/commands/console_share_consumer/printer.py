@@ -74,7 +74,9 @@ class SharePrinter:
 
     def write_some(self) -> None:
         """Write text for a moment. Raises OSError."""
-        data, written, start_ms = memoryview(self._text()), 0, self._now_ms()
+        data = memoryview(self._text())
+        written = 0
+        start_ms = self._now_ms()
         try:
             while written < len(data) and self._now_ms() < start_ms + CHECK_MS:
                 written += self._out.write(data[written:], CHECK_MS)

@@ -76,12 +76,16 @@ class ShareGroupReader(ConsoleReader):
         )
 
     def _read(self) -> None:
-        task, printer, now_ms = self._task, self.printer, self._network.now_ms
-        idle_since_ms, timeout_ms = now_ms(), max(task.timeout_ms, START_TIMEOUT_MS)
+        task = self._task
+        printer = self.printer
+        now_ms = self._network.now_ms
+        idle_since_ms = now_ms()
+        timeout_ms = max(task.timeout_ms, START_TIMEOUT_MS)
         while printer.remaining > 0:
             self._stop.check()
             if self._reader.has_partitions and timeout_ms != task.timeout_ms:
-                idle_since_ms, timeout_ms = now_ms(), task.timeout_ms
+                idle_since_ms = now_ms()
+                timeout_ms = task.timeout_ms
             delivered = self._reader.poll(max(idle_since_ms + timeout_ms - now_ms(), 0))
             for records in delivered:
                 for notice in printer.print_records(records, rejects=task.rejects):

@@ -48,7 +48,8 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
     )
     partitions = {key for name in committed for key in plan.known_partitions(groups[name], committed[name])}
     ends = lookup.list_offsets(admin, sorted(partitions), LATEST, failed)
-    text, data = [], []
+    text = []
+    data = []
     for name, described in groups.items():
         if name in failed:
             continue

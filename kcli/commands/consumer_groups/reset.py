@@ -99,7 +99,8 @@ def _inactive_groups(
     admin: Admin, names: Sequence[str], failed: lookup.Failed
 ) -> tuple[dict[str, str], tuple[str, ...]]:
     """The states of the groups with members, and the groups without members, including new ones."""
-    states, inactive = {}, []
+    states = {}
+    inactive = []
     answers = admin.describe_groups(names) if names else {}
     for name in names:
         answer = answers[name]

@@ -142,21 +142,23 @@ def command(connection: Connection, selection: SelectionOptions, typed: CopyOpti
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
     decoder = record_decoder(connection)
     request = CopyRequest(
-        source,
-        _target(typed) or source,
-        plan.target_names(sources, typed.to_topic, typed.to_prefix),
-        {name: value for name, value in selection._asdict().items() if value is not None or name not in OFFSETS},
-        selection.partition,
-        range_options.parse_bounds(
+        source=source,
+        target=_target(typed) or source,
+        names=plan.target_names(sources, typed.to_topic, typed.to_prefix),
+        selection={
+            name: value for name, value in selection._asdict().items() if value is not None or name not in OFFSETS
+        },
+        partitions=selection.partition,
+        bounds=range_options.parse_bounds(
             selection.since,
             selection.until,
             selection.last,
             changes=True,
             offsets=(selection.from_offset, selection.until_offset),
         ),
-        _filter(selection, decoder),
-        partial(_filter, selection),
-        decoder.problems,
+        filter=_filter(selection, decoder),
+        new_filter=partial(_filter, selection),
+        filter_problems=decoder.problems,
         committed=selection.isolation_level == "read_committed",
         rate=range_options.parse_bytes("--limit-rate", typed.limit_rate),
         create=typed.create,
@@ -174,7 +176,9 @@ def command(connection: Connection, selection: SelectionOptions, typed: CopyOpti
 
 def _target(typed: CopyOptions) -> NamedCluster | None:
     """The target cluster; None if it is that of the source."""
-    context, bootstrap, config = typed.to_context, typed.to_bootstrap_server, typed.to_config
+    context = typed.to_context
+    bootstrap = typed.to_bootstrap_server
+    config = typed.to_config
     target = second_cluster.named_cluster("to", "Target cluster: ", context, bootstrap, config)
     if target is None:
         return None

@@ -30,7 +30,9 @@ from kcli.records.resumable.run_journal import RunJournal
 from kcli.records.resumable.target_writer import Arrived, TargetWriter
 from kcli_protocol.errors import ErrorCode
 
-ROUND_BYTES, ROUND_MS = 32 << 20, 500.0  # a round ends with the response that exceeds one of them
+# A round ends with the response that exceeds one of these.
+ROUND_BYTES = 32 << 20
+ROUND_MS = 500.0
 # If a target refuses more records in one run, its settings are the problem.
 MAX_REFUSED = 1_000
 Outgoing = Mapping[TopicPartition, Sequence[Batch]]
@@ -78,10 +80,14 @@ class Copier:
         bar: ReadProgressBar,
         warn: Callable[[str], None],
     ) -> None:
-        self._task, self._journal, self._bar, self._warn = task, journal, bar, warn
+        self._task = task
+        self._journal = journal
+        self._bar = bar
+        self._warn = warn
         self._source, self._target, self._writer, self._target_cluster = sides
         self._writer.written |= state.written
-        self._verifies, self._refused_count = task.verify, 0
+        self._verifies = task.verify
+        self._refused_count = 0
         self.state = self._saved_state = state
         self.deleted: list[OffsetRange] = []
         self.deleted_copies: list[OffsetRange] | None = None
@@ -145,7 +151,9 @@ class Copier:
 
     def _read_round(self, reader: RangeReader) -> list[FetchedBatch]:
         now_ms = self._source.network.now_ms
-        batches, size, deadline_ms = list[FetchedBatch](), 0, now_ms() + ROUND_MS
+        batches = list[FetchedBatch]()
+        size = 0
+        deadline_ms = now_ms() + ROUND_MS
         while not reader.is_finished and size < ROUND_BYTES and (remaining_ms := deadline_ms - now_ms()) > 0:
             self._bar.update(reader.progress)
             # While following, new records do not wait for later ones.
@@ -171,12 +179,16 @@ class Copier:
         with topics.at_target(self._target_cluster):
             arrived = self._read_interrupted(interrupted)
             new_starts = self._writer.starts(packed.batches)
-        writes, written, maybe_twice = dict[TopicPartition, TargetWrite](), dict[TopicPartition, int](), 0
+        writes = dict[TopicPartition, TargetWrite]()
+        written = dict[TopicPartition, int]()
+        maybe_twice = 0
         for key, batches in packed.batches.items():
-            write, available = interrupted.writes.get(key), packing.record_count(batches)
+            write = interrupted.writes.get(key)
+            available = packing.record_count(batches)
             if write and write.records == available and arrived[key].is_known:
                 self._writer.continue_write(key, arrived[key])
-                writes[key], written[key] = write, write.skipped + arrived[key].count
+                writes[key] = write
+                written[key] = write.skipped + arrived[key].count
             else:  # other batches must not get the numbers of those that may still arrive
                 count = write.skipped + arrived[key].count if write else 0
                 written[key], uncertain = plan.records_to_skip(write.records if write else 0, available, count)
@@ -213,7 +225,8 @@ class Copier:
                 self.state = self.state._replace(round=current)
                 written = {key: written[key] + refused.delivered for key, refused in refusals.items()}
             comparison = self._compare(current, packed.batches)
-        state, remaining = self.state, dict(self.state.remaining)
+        state = self.state
+        remaining = dict(self.state.remaining)
         for done in current.ranges:
             remaining[done.key] = done._replace(start=done.end, end=max(done.end, remaining[done.key].end))
         totals = state.totals._replace(
@@ -241,7 +254,8 @@ class Copier:
         refusals: Mapping[TopicPartition, RefusedRecords],
     ) -> Round:
         """Take refused records out of the round and its batches. Raises Refused: there are too many."""
-        writes, left = dict(current.writes), list[LeftRecords]()
+        writes = dict(current.writes)
+        left = list[LeftRecords]()
         for key, refused in refusals.items():
             reasons = {written[key] + index: render.refused_by(key, text) for index, text in refused.reasons.items()}
             records = packed.origins_of(key, reasons)

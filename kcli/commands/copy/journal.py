@@ -80,14 +80,16 @@ def from_document(document: Document) -> CopyState:
         _left_records(document["round"].get("refused", ())),
     )
     return CopyState(
-        remaining,
-        Totals(records, size, maybe_twice, Comparison(*comparison)),
-        current,
-        document["complete"],
-        _positions(document.get("read", ())),
-        _positions(document.get("written", ())),
-        {TopicPartition(topic, partition): offset for topic, partition, offset in document.get("firstCopies", ())},
-        _left_records(document.get("left", ())),
+        remaining=remaining,
+        totals=Totals(records, size, maybe_twice, Comparison(*comparison)),
+        round=current,
+        is_complete=document["complete"],
+        read=_positions(document.get("read", ())),
+        written=_positions(document.get("written", ())),
+        first_copies={
+            TopicPartition(topic, partition): offset for topic, partition, offset in document.get("firstCopies", ())
+        },
+        left=_left_records(document.get("left", ())),
     )
 
 

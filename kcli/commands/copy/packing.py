@@ -21,7 +21,8 @@ from kcli.records.ranges.offset_range import OffsetRange
 from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, HEADER_SIZE, Record
 
 # A request carries one batch of a partition. Uncompressed ones below both limits are joined, which costs less.
-FEW_RECORDS, FEW_BYTES = 8, 1 << 13
+FEW_RECORDS = 8
+FEW_BYTES = 1 << 13
 FILL = 0.8  # of the target's limit, for the parts of a batch that is too large
 
 
@@ -49,11 +50,14 @@ class Packed:
         origins: Mapping[TopicPartition, list[_Origin]],
         unreadable: list[LeftRecords],
     ) -> None:
-        self.batches, self._origins, self.unreadable = batches, origins, unreadable
+        self.batches = batches
+        self._origins = origins
+        self.unreadable = unreadable
 
     def origins_of(self, key: TopicPartition, reasons: Mapping[int, str]) -> list[LeftRecords]:
         """The source records that have these indexes among the records for a target partition."""
-        origins, left = self._origins[key], []
+        origins = self._origins[key]
+        left = []
         first_indexes = list(accumulate((len(origin.offsets) for origin in origins), initial=0))
         for index, reason in sorted(reasons.items()):
             position = bisect_right(first_indexes, index) - 1
@@ -68,7 +72,8 @@ class Packed:
         for part, _ in sorted(left):
             left_offsets[part.key] += range(part.start, part.end)
         for key, origins in self._origins.items():
-            indexes, first_index = set[int](), 0
+            indexes = set[int]()
+            first_index = 0
             for position, (source, offsets) in enumerate(origins):
                 if removed := _indexes_of(offsets, left_offsets[source]):
                     kept = [offset for index, offset in enumerate(offsets) if index not in removed]
@@ -85,20 +90,21 @@ def pack(
     translate: Translate | None = None,
 ) -> Packed:
     """The batches of each source partition must come in order."""
-    targets, origins = (
-        defaultdict[TopicPartition, BatchList](BatchList),
-        defaultdict[TopicPartition, list[_Origin]](list),
-    )
+    targets = defaultdict[TopicPartition, BatchList](BatchList)
+    origins = defaultdict[TopicPartition, list[_Origin]](list)
     unreadable = []
     for batch in sorted(batches, key=lambda batch: (batch.topic, batch.partition)):
-        route, head, source = routes[batch.topic], batch.head, batch.key
+        route = routes[batch.topic]
+        head = batch.head
+        source = batch.key
         try:
             records = _records_to_encode(batch, route, record_filter, translate)
         except Corrupt as damage:
             unreadable.append(left_batch(batch, damage))
             continue
         if records is None:
-            key, body = TopicPartition(route.target, batch.partition), bytes(batch.data[HEADER_SIZE:])
+            key = TopicPartition(route.target, batch.partition)
+            body = bytes(batch.data[HEADER_SIZE:])
             targets[key].add_batch(Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp))
             origins[key].append(_Origin(source, range(head.base_offset, head.next_offset)))
             continue
@@ -147,7 +153,8 @@ def _indexes_of(offsets: Sequence[int], searched: Sequence[int]) -> set[int]:
 
 def _without(batches: Sequence[Batch], indexes: Sequence[int]) -> list[Batch]:
     """The batches without the records at these rising indexes."""
-    kept, first = list[Batch](), 0
+    kept = list[Batch]()
+    first = 0
     for batch in batches:
         removed = set(indexes[bisect_left(indexes, first) : bisect_left(indexes, first + batch.count)])
         if not removed:

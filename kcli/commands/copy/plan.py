@@ -7,12 +7,15 @@ from kcli.client.model import INTERNAL_TOPICS, NewTopic, Setting, Topic, TopicPa
 from kcli.errors import Setup
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
-TIMESTAMP_TYPE, APPEND_TIME = "message.timestamp.type", "LogAppendTime"
+TIMESTAMP_TYPE = "message.timestamp.type"
+APPEND_TIME = "LogAppendTime"
 MIN_ISR = "min.insync.replicas"
 KEPT_DEFAULTS = ("cleanup.policy", "retention.ms", "retention.bytes", "max.message.bytes")
-AFTER_MAX, BEFORE_MAX = "message.timestamp.after.max.ms", "message.timestamp.before.max.ms"
+AFTER_MAX = "message.timestamp.after.max.ms"
+BEFORE_MAX = "message.timestamp.before.max.ms"
 # Before Kafka 3.6, one setting limited both directions.
-DIFFERENCE_MAX, NO_LIMIT = "message.timestamp.difference.max.ms", str((1 << 63) - 1)
+DIFFERENCE_MAX = "message.timestamp.difference.max.ms"
+NO_LIMIT = str((1 << 63) - 1)
 # Settings that would change or refuse copied timestamps, and those that refer to the source's brokers and storage.
 NOT_COPIED = (
     "message.timestamp.",

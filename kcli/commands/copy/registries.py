@@ -41,7 +41,9 @@ class SourceSchemas:
     """
 
     def __init__(self, registry: SchemaSource, decoder: RecordDecoder, warn: Callable[[str], None]) -> None:
-        self.registry, self._decoder, self.warn = registry, decoder, warn
+        self.registry = registry
+        self._decoder = decoder
+        self.warn = warn
         self.schemas: dict[SchemaUse, _SourceSchema] = {}
         self._unknown: set[SchemaUse] = set()
         self._unknown_counts = Counter[tuple[str, str]]()
@@ -82,7 +84,9 @@ class SchemaCheck:
     """Lets records pass unchanged, if their ids mean the same at the target. `names` has the target of each source."""
 
     def __init__(self, source: SourceSchemas, target: SchemaSource, names: Mapping[str, str]) -> None:
-        self._source, self._target, self._names = source, target, names
+        self._source = source
+        self._target = target
+        self._names = names
         self._same: set[SchemaUse] = set()
 
     def check(self, uses: Iterable[SchemaUse]) -> None:
@@ -115,7 +119,9 @@ class SchemaTransfer:
     """
 
     def __init__(self, source: SourceSchemas, target: RegistryClient, names: Mapping[str, str]) -> None:
-        self._source, self._target, self._names = source, target, names
+        self._source = source
+        self._target = target
+        self._names = names
         self.registered: dict[SchemaUse, Registered] = {}
         self._references: dict[tuple[str, int], int] = {}
 
@@ -130,7 +136,8 @@ class SchemaTransfer:
         """Ask, without a change, whether each subject would accept the first schema that it lacks."""
         checked = set[str]()
         for use in self._oldest_first(uses):
-            subject, schema = self.subject(use), self._for_target(self._source.schemas[use].schema, registers=False)
+            subject = self.subject(use)
+            schema = self._for_target(self._source.schemas[use].schema, registers=False)
             if subject in checked or (schema and self._target.lookup(subject, schema)):
                 continue
             checked.add(subject)

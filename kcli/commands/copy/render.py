@@ -227,7 +227,8 @@ def plan_lines(plan: CopyPlan, *, dry_run: bool) -> list[str]:
 
 
 def text(result: CopyResult) -> str:
-    totals, comparison = result.totals, result.totals.comparison
+    totals = result.totals
+    comparison = result.totals.comparison
     line = f"Copied {count_of(totals.records, 'record')} ({format_size(totals.bytes)})"
     if result.earlier_records:
         line += f", {totals.records - result.earlier_records} of them in this run,"
@@ -300,7 +301,8 @@ def data(plan: CopyPlan, result: CopyResult | None) -> dict[str, object]:
 
 
 def _result_data(result: CopyResult) -> dict[str, object]:
-    totals, comparison = result.totals, result.totals.comparison
+    totals = result.totals
+    comparison = result.totals.comparison
     return {
         "complete": result.is_complete,
         "records": totals.records,

@@ -70,9 +70,12 @@ class CopyRun:
     """Everything that it opens is closed with `stack`."""
 
     def __init__(self, request: CopyRequest, stack: ExitStack) -> None:
-        self._request, self._stack = request, stack
+        self._request = request
+        self._stack = stack
         self._bar = stack.enter_context(ReadProgressBar())
-        source, target, notice = request.source.connection, request.target.connection, print_message
+        source = request.source.connection
+        target = request.target.connection
+        notice = print_message
         self._source = stack.enter_context(RangeSource(source, committed=request.committed, notice=notice))
         self._keys = self._source.partitions(request.names, request.partitions)
         with options.open_admin(source) as admin:
@@ -122,7 +125,9 @@ class CopyRun:
 
     def _continued(self, earlier: CopyState | None) -> CopyState:
         """The state with which this run begins. Raises Failure: one side has lost records since the earlier run."""
-        request, source, read = self._request, self._source, dict[TopicPartition, LogPosition]()
+        request = self._request
+        source = self._source
+        read = dict[TopicPartition, LogPosition]()
         ranges = source.resolve(self._keys, request.bounds)
         if request.follow and any(part.start < (request.bounds.from_offset or 0) for part in ranges):
             message = f"--follow cannot start at offset {request.bounds.from_offset}: a partition ends before it."
@@ -203,11 +208,15 @@ class CopyRun:
     def _plan(
         self, creations: Mapping[str, topics.Creation], earlier: CopyState | None, ranges: Sequence[OffsetRange]
     ) -> CopyPlan:
-        request, source, now_ms, expires = self._request, self._source, options.now_ms(), False
+        request = self._request
+        source = self._source
+        now_ms = options.now_ms()
+        expires = False
         new_topics = [creation.topic for creation in creations.values()]
         counts = {topic.name: topic.partitions or 0 for topic in new_topics}
         counts |= {name: len(topic.partitions) for name, topic in self._targets.topics.items()}
-        routes, warnings = {}, [warning for creation in creations.values() for warning in creation.warnings]
+        routes = {}
+        warnings = [warning for creation in creations.values() for warning in creation.warnings]
         for name, target in request.names.items():
             existing = {setting.name: setting.value for setting in self._targets.settings.get(target, ())}
             settings = creations[target].settings if target in creations else existing
@@ -257,12 +266,15 @@ class CopyRun:
     def _copy(
         self, copy_plan: CopyPlan, run_journal: RunJournal, state: CopyState, schemas: "SchemaPlan | None"
     ) -> Report:
-        request, started_s, self._is_copying = self._request, time.monotonic(), True
+        request = self._request
+        started_s = time.monotonic()
+        self._is_copying = True
         translate = schemas.translate if schemas else None
         task = CopyTask(copy_plan.routes, request.filter, request.follow, request.rate, request.verify, translate)
         sides = Sides(self._source, self._target, TargetWriter(self._target, self._settings), request.target)
         copier = Copier(task, sides, run_journal, state, self._bar, self._warn)
-        failure, exit_code = None, 0
+        failure = None
+        exit_code = 0
         try:
             with stop_on_signals(), request.source.named_in_failures():
                 copier.run()
@@ -270,7 +282,8 @@ class CopyRun:
             exit_code = stopped.exit_code
         except Failure as error:
             failure = error
-        last, deleted_copies = copier.state, copier.deleted_copies
+        last = copier.state
+        deleted_copies = copier.deleted_copies
         if deleted_copies is None and last.totals.comparison.records and not isinstance(failure, Unreachable):
             deleted_copies, loss = self._check_after_stop(last)
             failure = failure or loss
@@ -282,16 +295,16 @@ class CopyRun:
         for problem in request.filter_problems():
             self._warn(problem)
         result = CopyResult(
-            last.totals,
-            state.totals.records,
-            sum(write.records for write in last.round.writes.values()) if last.round else 0,
-            last.remaining,
-            last.is_complete,
-            time.monotonic() - started_s,
-            copier.deleted,
-            self._warnings,
-            errors,
-            plan.joined([*last.left, *(last.round.refused if last.round else ())]),
+            totals=last.totals,
+            earlier_records=state.totals.records,
+            unconfirmed=sum(write.records for write in last.round.writes.values()) if last.round else 0,
+            remaining=last.remaining,
+            is_complete=last.is_complete,
+            seconds=time.monotonic() - started_s,
+            deleted=copier.deleted,
+            warnings=self._warnings,
+            errors=errors,
+            left=plan.joined([*last.left, *(last.round.refused if last.round else ())]),
             is_checked=deleted_copies == [],
             schemas=schemas.registered_count if schemas else None,
         )

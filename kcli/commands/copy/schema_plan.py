@@ -21,7 +21,8 @@ from kcli.records.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
 
 # How much is searched for schemas before the copy: if every round is checked anyway, and if only a warning follows.
-SEARCHED_BYTES, SAMPLED_BYTES = 16 << 20, 1 << 18
+SEARCHED_BYTES = 16 << 20
+SAMPLED_BYTES = 1 << 18
 LAST_OFFSETS = 10
 
 
@@ -50,7 +51,10 @@ class SchemaPlan:
     def __init__(
         self, request: SchemaRequest, source: RangeSource, ranges: Sequence[OffsetRange], warn: Callable[[str], None]
     ) -> None:
-        self._request, self._source, self._ranges, self._warn = request, source, ranges, warn
+        self._request = request
+        self._source = source
+        self._ranges = ranges
+        self._warn = warn
         self.translate: packing.Translate | None = None
         self.subjects: list[str] = []
         self._transfer: SchemaTransfer | None = None
@@ -97,7 +101,8 @@ class SchemaPlan:
         self._first_uses = self._uses(schemas, self._ranges, SEARCHED_BYTES)
         uses = dict.fromkeys([*self._first_uses, *self._uses(schemas, self._last_offsets(), SEARCHED_BYTES)])
         transfer.check(uses)
-        self.subjects, self.translate = sorted(set(map(transfer.subject, uses))), transfer.translate
+        self.subjects = sorted(set(map(transfer.subject, uses)))
+        self.translate = transfer.translate
 
     def _plan_check(self, registry: SchemaSource, target: SchemaSource) -> None:
         """Within one registry an id changes its meaning only if the names of the topics lead to other contexts."""
@@ -108,7 +113,8 @@ class SchemaPlan:
         if is_shared and all(source == name for source, name in names.items()):
             return
         schemas = SourceSchemas(registry, self._decoder, lambda text: None)
-        check, limit = SchemaCheck(schemas, target, names), SAMPLED_BYTES if is_shared else SEARCHED_BYTES
+        check = SchemaCheck(schemas, target, names)
+        limit = SAMPLED_BYTES if is_shared else SEARCHED_BYTES
         try:
             uses = [*self._uses(schemas, self._ranges, limit), *self._uses(schemas, self._last_offsets(), limit)]
             check.check(dict.fromkeys(uses))

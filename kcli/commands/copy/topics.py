@@ -21,8 +21,11 @@ from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 from kcli_protocol.special_timestamps import EARLIEST
 
-CREATION_MS, RETRY_MS = 30_000.0, 100.0  # until every broker knows a new topic
-PROBED_PARTITIONS, PROBED_OFFSETS = 3, 10_000  # how far to look for an earlier copy
+CREATION_MS = 30_000.0  # until every broker knows a new topic
+RETRY_MS = 100.0
+# How far to look for an earlier copy.
+PROBED_PARTITIONS = 3
+PROBED_OFFSETS = 10_000
 
 
 class ClusterTopics(NamedTuple):
@@ -78,7 +81,8 @@ def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> No
     for result in admin.create_topics(topics):
         if isinstance(result, Refused):
             raise result
-    names, deadline_ms = [topic.name for topic in topics], cluster.network.now_ms() + CREATION_MS
+    names = [topic.name for topic in topics]
+    deadline_ms = cluster.network.now_ms() + CREATION_MS
     while cluster.network.now_ms() < deadline_ms:
         with suppress(UnknownTopic):
             cluster.partitions(names)
@@ -127,7 +131,8 @@ def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int
         if part.key in newer
     ]
     # A range may begin with offsets that retention or compaction has emptied.
-    reader, count = source.read(source.existing_parts(older)), 0
+    reader = source.read(source.existing_parts(older))
+    count = 0
     reader.pass_over_damaged()
     ends = {part.key: part.end for part in older}
     for batch in reader:
@@ -170,7 +175,8 @@ def has_record(source: RangeSource, ranges: Sequence[OffsetRange], record: Recor
     near = []
     for part in ranges:
         if starts.get(part.key, -1) >= 0 and part.key in ends:
-            start, end = max(starts[part.key], part.start), part.end if ends[part.key] < 0 else ends[part.key]
+            start = max(starts[part.key], part.start)
+            end = part.end if ends[part.key] < 0 else ends[part.key]
             near.append(part._replace(start=start, end=max(start, min(end, part.end, start + PROBED_OFFSETS))))
     reader = source.read(near)
     reader.pass_over_damaged()

@@ -189,12 +189,12 @@ def _selection(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool
         decoder=decoder,
     )
     return Selection(
-        topics[0],
-        range_options.parse_bounds(typed.since, typed.until, changes=changes),
-        plan.parse_positions(typed.letter),
-        plan.LetterFilter(typed.reason, typed.origin),
-        records,
-        HeaderReader(typed.origin_header, typed.reason_header),
+        topic=topics[0],
+        bounds=range_options.parse_bounds(typed.since, typed.until, changes=changes),
+        positions=plan.parse_positions(typed.letter),
+        filter=plan.LetterFilter(typed.reason, typed.origin),
+        records=records,
+        headers=HeaderReader(typed.origin_header, typed.reason_header),
         is_filtered=typed.is_filtered,
     )
 
@@ -203,5 +203,6 @@ def _example(record: Record, topic: str, decoder: RecordDecoder) -> render.Examp
     def text(data: bytes | None, decoded: Decoded | None) -> str | None:
         return None if data is None else (decoded.text if decoded else data).decode("utf-8", "backslashreplace")
 
-    key, value = decoder.key(record.key, record.headers, topic), decoder.value(record.value, record.headers, topic)
+    key = decoder.key(record.key, record.headers, topic)
+    value = decoder.value(record.value, record.headers, topic)
     return render.Example(text(record.key, key), text(record.value, value))

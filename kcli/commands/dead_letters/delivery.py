@@ -46,7 +46,8 @@ class Delivery:
         self, connection: Connection, identity: TopicIdentities, journal: ReplayJournal, notice: Callable[[str], None]
     ) -> None:
         self._open_cluster = partial(RangeSource, connection, committed=False, notice=notice, identity=identity)
-        self._settings, self._journal = producer_settings(connection.settings), journal
+        self._settings = producer_settings(connection.settings)
+        self._journal = journal
         self._stack = ExitStack()
         self._open_writer: TargetWriter | None = None
         self._closed_origins: dict[str, render.Reason] = {}
@@ -86,14 +87,16 @@ class Delivery:
         self._journal.pending = {key: PendingWrite(starts[key], [row.letter for row in queues[key]]) for key in queues}
         self._journal.save()
         result.unconfirmed = len(records)
-        arrived, waiting = list[Outgoing](), list[Outgoing]()
+        arrived = list[Outgoing]()
+        waiting = list[Outgoing]()
         try:
             refusals = self._writer.write_until_refused({key: _batches(queue) for key, queue in queues.items()})
         except Refused as refused:
             # If the origin has taken records before, it may also have taken some of these.
             if refused.code not in TOPIC_ERRORS or result.sent[origin]:
                 raise
-            self._closed_origins[origin], waiting = render.refused(origin, error_message(refused.code)), records
+            self._closed_origins[origin] = render.refused(origin, error_message(refused.code))
+            waiting = records
             self.close()
         else:
             for key, queue in queues.items():
@@ -119,7 +122,8 @@ def _after_refusal(queue: Sequence[Outgoing], refusal: RefusedRecords, result: R
 
 
 def _batches(records: Sequence[Outgoing]) -> list[Batch]:
-    batches, now_ms = BatchList(), options.now_ms()
+    batches = BatchList()
+    now_ms = options.now_ms()
     for outgoing in records:
         batches.add_record(outgoing.record._replace(timestamp=now_ms), outgoing.codec)
     return batches.close()

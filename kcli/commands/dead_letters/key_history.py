@@ -27,7 +27,8 @@ class KeyHistory:
     """
 
     def __init__(self, keys: Collection[bytes], offsets: Iterable[int]) -> None:
-        self.keys, self._missing_offsets = keys, set(offsets)
+        self.keys = keys
+        self._missing_offsets = set(offsets)
         self._latest: dict[bytes, LatestRecord] = {}
         self._count = self.end = 0
 
@@ -41,7 +42,8 @@ class KeyHistory:
     def supersedes(self, letter: Letter, record: Record) -> bool:
         """Whether the key has got another value since the letter's record, or was deleted."""
         assert record.key is not None, "a compacted topic rejects records without a key"
-        latest, offset = self._latest.get(record.key), letter.cause.offset
+        latest = self._latest.get(record.key)
+        offset = letter.cause.offset
         if latest is None:
             # Compaction removes tombstones, too: then only a gap shows that the key was deleted.
             if offset is None:

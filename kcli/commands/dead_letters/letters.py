@@ -43,7 +43,9 @@ class LetterTopic:
     """
 
     def __init__(self, source: RangeSource, selection: Selection, bar: ReadProgressBar, *, yes: bool) -> None:
-        self._source, self._selection, self._bar = source, selection, bar
+        self._source = source
+        self._selection = selection
+        self._bar = bar
         keys = source.partitions([selection.topic])
         self._ranges: Sequence[OffsetRange] = source.resolve(keys, selection.bounds)
         if selection.positions:
@@ -63,7 +65,10 @@ class LetterTopic:
         """One partition after the other, so that --max chooses the same letters in a dry run and in the real one."""
         # A question may have waited for long, and the ranges and the journal belong to the topic of before.
         self._source.check_identity([self._selection.topic])
-        offsets, offsets_before, count, size = sum(part.length for part in self._ranges), 0, 0, 0
+        offsets = sum(part.length for part in self._ranges)
+        offsets_before = 0
+        count = 0
+        size = 0
         has_chosen = False
         for part in self._ranges:
             for batch in self._source.read([part]):
@@ -73,7 +78,8 @@ class LetterTopic:
                     if self._is_chosen(letter):
                         has_chosen = True
                         yield letter
-                count, size = count + len(records), size + batch.head.size
+                count = count + len(records)
+                size = size + batch.head.size
                 self._bar.update(partial(ReadProgress, offsets_before + batch.end - part.start, offsets, count, size))
             offsets_before += part.length
         self.unmatched = 0 if has_chosen else count
@@ -96,7 +102,8 @@ class LetterTopic:
 def _ranges_of(positions: Collection[Position], ranges: Sequence[OffsetRange]) -> list[OffsetRange]:
     """A range for each position. Raises Failure: one lies outside of the ranges."""
     by_partition = {part.partition: part for part in ranges}
-    chosen, missing = list[OffsetRange](), list[str]()
+    chosen = list[OffsetRange]()
+    missing = list[str]()
     for partition, offset in sorted(positions):
         part = by_partition.get(partition)
         if part is not None and part.start <= offset < part.end:

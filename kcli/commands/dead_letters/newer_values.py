@@ -29,7 +29,10 @@ class NewerValues:
         bar: ReadProgressBar,
         all_records: Callable[[], Iterable[tuple[Letter, Record]]],
     ) -> None:
-        self._cluster, self._origins, self._bar, self._all_records = cluster, origins, bar, all_records
+        self._cluster = cluster
+        self._origins = origins
+        self._bar = bar
+        self._all_records = all_records
         self._histories: dict[TopicPartition, KeyHistory] | None = None
         self._up_to_date: set[TopicPartition] = set()
         self._unreadable: set[TopicPartition] = set()
@@ -58,7 +61,8 @@ class NewerValues:
         return is_superseded_in_topic(histories, letter, record)
 
     def _empty_histories(self) -> dict[TopicPartition, KeyHistory]:
-        keys, offsets = defaultdict[str, set[bytes]](set), defaultdict[TopicPartition, set[int]](set)
+        keys = defaultdict[str, set[bytes]](set)
+        offsets = defaultdict[TopicPartition, set[int]](set)
         for letter, record in self._all_records():
             _, topic, partition, offset, *_ = letter.cause
             if topic is not None and record.key is not None:

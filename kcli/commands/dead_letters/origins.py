@@ -40,7 +40,9 @@ class Origins:
     """`problems` says why nothing can be sent to a topic; `unreadable` topics may not be read."""
 
     def __init__(self, cluster: RangeSource, admin: Admin, notice: Callable[[str], None]) -> None:
-        self._cluster, self._admin, self._notice = cluster, admin, notice
+        self._cluster = cluster
+        self._admin = admin
+        self._notice = notice
         self._settings: dict[str, OriginSettings] = {}
         self._partitions: dict[str, int] = {}
         self.problems: dict[str, str] = {}
@@ -91,7 +93,8 @@ class Origins:
             _, topic, partition, offset, *_ = letter.cause
             if topic and partition is not None and offset is not None and partition < self.partitions(topic):
                 offsets[topic][TopicPartition(topic, partition)].add(offset)
-        records, size = dict[Place, Record](), 0
+        records = dict[Place, Record]()
+        size = 0
         for topic in offsets.keys() - self.unreadable:
             try:
                 for key, record in self._read(offsets[topic]):

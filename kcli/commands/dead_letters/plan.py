@@ -15,7 +15,8 @@ Item = TypeVar("Item")
 # The partition and the offset of a letter.
 Position = tuple[int, int]
 
-MAX_GROUPS, MAX_CONSUMERS = 10_000, 20
+MAX_GROUPS = 10_000
+MAX_CONSUMERS = 20
 # A record may seem this much younger than its letter, since different clocks gave them their times.
 CLOCK_SKEW_MS = 5_000
 # A record is compressed only if it is too large otherwise, and by zstd only if gzip, which all clients know, fails.
@@ -156,13 +157,15 @@ def fitting_codec(record: Record, max_bytes: int) -> int | None:
 
 def portions(items: Iterable[Item], size: Callable[[Item], int], max_bytes: int) -> Iterator[list[Item]]:
     """The items in order. A portion ends with the item with which it reaches `max_bytes`."""
-    portion, total = list[Item](), 0
+    portion = list[Item]()
+    total = 0
     for item in items:
         portion.append(item)
         total += size(item)
         if total >= max_bytes:
             yield portion
-            portion, total = [], 0
+            portion = []
+            total = 0
     if portion:
         yield portion
 

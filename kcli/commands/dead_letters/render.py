@@ -11,7 +11,10 @@ from kcli.text.format_timestamps import format_utc
 from kcli.text.tables import labelled_lines
 from kcli.text.units import count_of
 
-MAX_SHOWN_GROUPS, MAX_SHOWN_CHARACTERS = 20, 200  # in the text
+# Limits of the text output.
+MAX_SHOWN_GROUPS = 20
+MAX_SHOWN_CHARACTERS = 200
+
 MAX_LISTED = 1_000  # letters that are left for one reason
 UNKNOWN_HEADERS = "Some records have no known origin header. If you use a custom header, add --origin-header NAME."
 CONTINUE = "Run the same command to replay the remaining records, without duplicates."
@@ -95,7 +98,8 @@ class ReplayResult:
     """
 
     def __init__(self, topic: str, *, dry_run: bool) -> None:
-        self.topic, self.dry_run = topic, dry_run
+        self.topic = topic
+        self.dry_run = dry_run
         self.sent = Counter[str]()
         self.left = Counter[Reason]()
         self.left_positions: dict[Reason, list[tuple[int, int]]] = {}
@@ -122,7 +126,8 @@ def summary_text(topic: str, groups: Sequence[LetterGroup], examples: Sequence[E
 
 
 def _group_text(group: LetterGroup, example: Example) -> str:
-    letter, cause = group.example, group.example.cause
+    letter = group.example
+    cause = group.example.cause
     position = f"partition {letter.partition}, offset {letter.record.offset}"
     if cause.partition is not None and cause.offset is not None:
         position += f"; from {cause.origin}-{cause.partition}, offset {cause.offset}"
@@ -137,7 +142,8 @@ def _group_text(group: LetterGroup, example: Example) -> str:
         "  key": example.key,
         "  value": example.value,
     }
-    origin, exception = cause.origin or "an unknown origin", cause.exception or "unknown reason"
+    origin = cause.origin or "an unknown origin"
+    exception = cause.exception or "unknown reason"
     lines = labelled_lines(f"{group.count} from ", f"{_shortened(origin)}: {_shortened(exception)}")
     for name, text in rows.items():
         lines += [] if text is None else labelled_lines(f"  {name:<11}", _shortened(text))
@@ -155,7 +161,8 @@ def summary_data(topic: str, groups: Sequence[LetterGroup], examples: Sequence[E
 
 
 def _group_data(group: LetterGroup, example: Example) -> dict[str, object]:
-    letter, cause = group.example, group.example.cause
+    letter = group.example
+    cause = group.example.cause
     return {
         "origin": cause.origin,
         "exception": cause.exception,

@@ -47,7 +47,10 @@ class Replay:
     def __init__(
         self, connection: Connection, selection: Selection, rules: ReplayRules, stack: ExitStack, *, yes: bool
     ) -> None:
-        self._selection, self._rules, self._stack, self._yes = selection, rules, stack, yes
+        self._selection = selection
+        self._rules = rules
+        self._stack = stack
+        self._yes = yes
         self._bar = bar = stack.enter_context(ReadProgressBar())
         admin = stack.enter_context(options.open_admin(connection))
         source = stack.enter_context(RangeSource(connection, committed=True, notice=print_message))
@@ -157,7 +160,8 @@ class Replay:
 
     def _record_of(self, letter: Letter, original: Record | None) -> Record | Reason:
         """The record that has failed, or why it cannot go back to an origin."""
-        origin, record = letter.cause.origin, plan.record_to_replay(letter.record, original)
+        origin = letter.cause.origin
+        record = plan.record_to_replay(letter.record, original)
         if origin is None:
             return render.NO_ORIGIN
         if origin == self._selection.topic:

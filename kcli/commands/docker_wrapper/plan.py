@@ -11,7 +11,8 @@ from shlex import quote
 
 from kcli.errors import Failure
 
-PREFIX, SECRETS = "KAFKA_", "/etc/kafka/secrets"
+PREFIX = "KAFKA_"
+SECRETS = "/etc/kafka/secrets"
 # Variables with the prefix that are not settings.
 FOR_JAVA = (
     "KAFKA_GC_LOG_OPTS",
@@ -74,7 +75,8 @@ def shell_commands(given: Mapping[str, str], read: Callable[[str], str | None]) 
 
 def _commands(given: Mapping[str, str], read: Callable[[str], str | None]) -> Iterator[str]:
     """Check the container's variables, and yield the shell commands that they call for. Raises Failure."""
-    roles, advertised = given.get("KAFKA_PROCESS_ROLES"), given.get("KAFKA_ADVERTISED_LISTENERS", "")
+    roles = given.get("KAFKA_PROCESS_ROLES")
+    advertised = given.get("KAFKA_ADVERTISED_LISTENERS", "")
     _refuse_bitnami(given)
     if roles:
         yield _print_command("Running in KRaft mode...")

@@ -238,7 +238,9 @@ def feature_dependencies(feature: Sequence[str]) -> Report:
     """Show the features that a feature level depends on. Works offline."""
     from kcli.server_files import features
 
-    text, data, failures = "", list[object](), tuple[str, ...]()
+    text = ""
+    data = list[object]()
+    failures = tuple[str, ...]()
     for typed in feature:
         name, number = plan.parse_level(typed)
         try:

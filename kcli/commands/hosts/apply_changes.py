@@ -93,7 +93,8 @@ def plan_changes(
     leaving          brokers that are being removed
     allow_downgrade  whether hosts may get an older version than they have
     """
-    cluster, result = sessions.cluster, survey(sessions)
+    cluster = sessions.cluster
+    result = survey(sessions)
     silent = [name for name in result.silent if joining and name not in joining]
     checks.require_no_problems(
         {name: findings.wrong for name, findings in result.findings.items() if name not in silent}
@@ -118,13 +119,13 @@ def plan_changes(
     first_voters = voters.first_voters(cluster, states)
     checks.check_first_voters(cluster, states, first_voters)
     return PlannedChanges(
-        states,
-        programs,
-        by_host,
-        first_voters,
-        voters.plan_voter_changes(cluster, quorum),
-        query_unknown_brokers(cluster, leaving) if quorum is not None else (),
-        tuple(silent),
+        states=states,
+        programs=programs,
+        by_host=by_host,
+        first_voters=first_voters,
+        voter_changes=voters.plan_voter_changes(cluster, quorum),
+        unknown_brokers=query_unknown_brokers(cluster, leaving) if quorum is not None else (),
+        silent=tuple(silent),
     )
 
 
@@ -189,7 +190,8 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
     command  the command that resumes the work after a failure
     Raises Failure: a host fails; the others have been changed.
     """
-    cluster, by_host = sessions.cluster, changes.by_host
+    cluster = sessions.cluster
+    by_host = changes.by_host
     if cluster.dynamic and any(
         VOTERS in settings for change in by_host.values() for settings in change.settings.values()
     ):
@@ -233,7 +235,9 @@ def _prepare_all(sessions: Sessions, changes: PlannedChanges, hosts: Sequence[Ho
 
 def _prepare(sessions: Sessions, host: Host, changes: PlannedChanges, archives: str, subfolder: str) -> None:
     """Prepare a host for its change. `archives` is the folder with the packed programs. Raises Failure."""
-    cluster, change, session = sessions.cluster, changes.by_host[host.name], sessions.on(host)
+    cluster = sessions.cluster
+    change = changes.by_host[host.name]
+    session = sessions.on(host)
     home = cluster.directory
     if change.install:
         into = cluster.path(host_files.PROGRAM, change.program)

@@ -73,7 +73,8 @@ def _read_file(argument: str) -> import_properties.File:
 
     host, equals, path = (None, "", argument) if os.path.exists(argument) else argument.partition("=")
     if host is not None and not equals:
-        host, path = None, argument
+        host = None
+        path = argument
     try:
         settings = parse(properties.read(path))
     except BadProperties as error:

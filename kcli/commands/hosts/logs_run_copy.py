@@ -32,13 +32,16 @@ class _RunTool(argparse4j.Tool):
     """Joins the words of a shell command, so that it can be typed without quotes, as with ssh."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        own_options, words = list[str](), [*args]
+        own_options = list[str]()
+        words = [*args]
         # After the command's first word, --yes belongs to the command.
         while words and words[0].partition("=")[0] in (*RUN_OPTIONS, "--yes"):
             count = 1 if "=" in words[0] or words[0] == "--yes" else 2
-            own_options, words = own_options + words[:count], words[count:]
+            own_options = own_options + words[:count]
+            words = words[count:]
         while len(words) > 2 and words[-2] in RUN_OPTIONS:
-            own_options, words = own_options + words[-2:], words[:-2]
+            own_options = own_options + words[-2:]
+            words = words[:-2]
         if words[:1] == ["--"]:
             words = words[1:]
         if not words or words[0].startswith("-"):
@@ -94,7 +97,9 @@ class _Output:
 
     def __init__(self, hosts: Sequence[Host], *, is_text: bool) -> None:
         self._width = max(len(host.name) for host in hosts) if len(hosts) > 1 else 0
-        self._lock, self._is_text, self._is_closed = threading.Lock(), is_text, False
+        self._lock = threading.Lock()
+        self._is_text = is_text
+        self._is_closed = False
         self.lines: dict[str, dict[str, list[str]]] = {host.name: {"stdout": [], "stderr": []} for host in hosts}
 
     def add(self, host: str, lines: Iterable[bytes], stream: str) -> None:
@@ -114,7 +119,8 @@ class _Output:
 
 
 def _run_on_hosts(hosts: Sequence[Host], command: Callable[[Host], str], *, is_text: bool) -> Report:
-    output, by_name = _Output(hosts, is_text=is_text), {host.name: host for host in hosts}
+    output = _Output(hosts, is_text=is_text)
+    by_name = {host.name: host for host in hosts}
     running: dict[str, openssh.Process] = {}
 
     def run_on(name: str) -> int:

@@ -111,7 +111,8 @@ def _lift_cordons(cluster: HostsCluster, host: Host) -> None:
 
 def _retire(sessions: Sessions, host: Host, state: HostState) -> None:
     """Stop the nodes of a host for good. Raises Failure."""
-    cluster, unit = sessions.cluster, host_files.UNIT if state.uses_systemd else None
+    cluster = sessions.cluster
+    unit = host_files.UNIT if state.uses_systemd else None
     forget = [cluster.path(FORMATTED)]
     sessions.on(host).request(
         "retire", timeout_s=RETIRE_S, home=cluster.directory, cluster=cluster.id, unit=unit, forget=forget

@@ -18,7 +18,9 @@ from kcli.text.tables import ACTIVE, labelled_lines, table_text
 from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("HOST", "NODE", "ROLES", "STATE", "LEADERS", "UNDER-REPL", "UPTIME", "FREE", "PID")
-RUNNING, STOPPED, UNKNOWN = "running", "stopped", "unknown"
+RUNNING = "running"
+STOPPED = "stopped"
+UNKNOWN = "unknown"
 MAX_VALUE_CHARS = 60  # of a setting in the list of changes
 
 
@@ -37,7 +39,8 @@ def checked(states: Mapping[str, HostState], findings: Mapping[str, HostFindings
 
 def _summary(state: HostState) -> str:
     free = min((directory.free_bytes for directory in state.directories.values()), default=0)
-    service, count = "systemd" if state.uses_systemd else "daemon", len(state.servers)
+    service = "systemd" if state.uses_systemd else "daemon"
+    count = len(state.servers)
     running = "" if not count else ", its node runs" if count == 1 else f", {count} nodes run"
     return f"Python {state.python}, user {state.user}, {service}, {format_size(free)} free{running}"
 
@@ -192,7 +195,8 @@ def status(rows: Sequence[HostNodeRow], bootstrap: str, summary: str) -> str:
     """The table, why hosts do not answer, and a summary of the cluster."""
     table = []
     for row in rows:
-        server, free = row.server, min(row.free.values(), default=None)
+        server = row.server
+        free = min(row.free.values(), default=None)
         table.append(
             (
                 row.host.name,

@@ -25,7 +25,8 @@ def serve(
     """Stop the nodes of hosts, start them, or both. Returns for each host None, or the Failure."""
 
     def serve_host(host: Host) -> None:
-        unit, cluster = host_files.UNIT if states[host.name].uses_systemd else None, sessions.cluster
+        unit = host_files.UNIT if states[host.name].uses_systemd else None
+        cluster = sessions.cluster
         sessions.on(host).request(
             "serve", timeout_s=SERVE_S, home=cluster.directory, cluster=cluster.id, unit=unit, steps=steps
         )

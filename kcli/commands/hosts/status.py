@@ -58,13 +58,14 @@ def _row(
     health: availability.ClusterHealth,
 ) -> render.HostNodeRow:
     """A node, with what its host and the cluster report about it."""
-    node_id, has_partitions = member.node.id, health.leaders is not None and member.node.port is not None
+    node_id = member.node.id
+    has_partitions = health.leaders is not None and member.node.port is not None
     return render.HostNodeRow(
-        host,
-        member,
-        host_state,
-        failure.message if failure else None,
-        (health.leaders or {}).get(node_id, 0) if has_partitions else None,
-        (health.under_replicated or {}).get(node_id, 0) if has_partitions else None,
-        node_id == health.active,
+        host=host,
+        member=member,
+        host_state=host_state,
+        failure=failure.message if failure else None,
+        leaders=(health.leaders or {}).get(node_id, 0) if has_partitions else None,
+        under_replicated=(health.under_replicated or {}).get(node_id, 0) if has_partitions else None,
+        active=node_id == health.active,
     )

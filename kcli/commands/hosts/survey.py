@@ -57,7 +57,8 @@ def connection_problems(
     listening = {(host.name, port) for host in hosts for port in checks.ports(host)}
 
     def open_ports(host: Host) -> Any:
-        ports, has_servers = checks.ports(host), bool(states[host.name].servers)
+        ports = checks.ports(host)
+        has_servers = bool(states[host.name].servers)
         return sessions.on(host).request(
             "open-ports", home=cluster.directory, ports=ports, greeting=host.name, serves=has_servers
         )

@@ -50,7 +50,8 @@ def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
     nodes  those of the cluster that answer
     Raises Failure: a new controller has not found the others.
     """
-    quorum, deadline = cluster_health.describe_quorum(nodes), time.monotonic() + DISCOVERY_S
+    quorum = cluster_health.describe_quorum(nodes)
+    deadline = time.monotonic() + DISCOVERY_S
     changes = voters.plan_voter_changes(cluster, quorum)
     if quorum is None or changes == VoterChanges():
         return False

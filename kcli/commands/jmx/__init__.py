@@ -25,7 +25,8 @@ EXAMPLES = """
     kcli jmx --node 2 --object-name 'kafka.server:type=raft-metrics' --one-time --report-format properties
 """
 ALL_BEANS = "*:*"
-WAIT_TIMEOUT_S, RETRY_INTERVAL_S = 10, 0.1
+WAIT_TIMEOUT_S = 10
+RETRY_INTERVAL_S = 0.1
 
 
 def check_options(given: Given) -> None:

@@ -9,7 +9,8 @@ from kcli.client.model.moves import ElectionPreview, LeaderChange, SkippedElecti
 from kcli.errors import Failure, Refused
 from kcli_protocol.errors import ErrorCode
 
-PREFERRED, UNCLEAN = "PREFERRED", "UNCLEAN"
+PREFERRED = "PREFERRED"
+UNCLEAN = "UNCLEAN"
 
 
 def partitions_of(document: Mapping[str, Any]) -> tuple[TopicPartition, ...]:
@@ -31,7 +32,9 @@ def preview(
     keys           the requested partitions; None: all of `topics`
     alive          the brokers that can lead
     """
-    turns, skipped, requested = [], [], None if keys is None else {*keys}
+    turns = []
+    skipped = []
+    requested = None if keys is None else {*keys}
     for topic in topics:
         for partition in topic.partitions:
             if requested is not None and TopicPartition(topic.name, partition.id) not in requested:

@@ -70,7 +70,8 @@ def _describe_log_dirs(
     admin: Admin, brokers: Collection[int], *, remote: bool
 ) -> tuple[Mapping[int, tuple[LogDirectory, ...]], Mapping[int, Failure]]:
     """The directories of each broker, and the failures of those that do not answer."""
-    directories, unreachable = dict[int, tuple[LogDirectory, ...]](), dict[int, Failure]()
+    directories = dict[int, tuple[LogDirectory, ...]]()
+    unreachable = dict[int, Failure]()
     for broker in brokers:
         try:
             directories[broker] = admin.describe_log_dirs(broker, remote=remote)

@@ -44,7 +44,8 @@ def describe(admin: Admin, controllers: bool, status: bool, replication: bool, h
     quorum = admin.describe_quorum()
     leader = plan.leader(quorum)
     if status:
-        cluster, lag = admin.describe_cluster(controllers=controllers), plan.max_lag(quorum)
+        cluster = admin.describe_cluster(controllers=controllers)
+        lag = plan.max_lag(quorum)
         return Report(render.status(quorum, cluster.id, *lag), render.status_data(quorum, cluster.id, *lag))
     ages = None
     if human_readable:

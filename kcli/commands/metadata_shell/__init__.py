@@ -50,9 +50,11 @@ def command(snapshot: str | None, directory: str | None, words: Sequence[str]) -
     output = options.output_format()
     if not words and output != "text":
         raise Usage(f"--output {output} needs a command", "For example: kcli metadata-shell --output json tree /image")
-    read, path = metadata_image.load_directory, directory
+    read = metadata_image.load_directory
+    path = directory
     if snapshot is not None:
-        read, path = metadata_image.load_file, snapshot
+        read = metadata_image.load_file
+        path = snapshot
     if path is None:
         path = _latest_local()
         _print_source(path)

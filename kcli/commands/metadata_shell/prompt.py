@@ -28,7 +28,8 @@ def run(root: MetadataDirectory) -> None:
         session = Session(root, typed=True, width=lambda: shutil.get_terminal_size().columns)
         read_line: Callable[[], str] = _editor(session).prompt
     else:
-        session, read_line = Session(root, typed=True), _next_line
+        session = Session(root, typed=True)
+        read_line = _next_line
         if isinstance(sys.stdin, io.TextIOWrapper):
             sys.stdin.reconfigure(errors="surrogateescape")
     while True:

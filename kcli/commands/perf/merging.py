@@ -21,7 +21,8 @@ from kcli.text.units import format_duration
 Result = Mapping[str, Any]
 NamedResult = tuple[str, Result]
 
-PRODUCER, CONSUMER = "producer-perf-test", "consumer-perf-test"
+PRODUCER = "producer-perf-test"
+CONSUMER = "consumer-perf-test"
 # These options and configs are expected to differ between the machines of one test.
 OWN_OPTIONS = (
     "bootstrap_server",
@@ -58,7 +59,8 @@ class _SingleRun(NamedTuple):
 def merge_runs(runs: Sequence[NamedResult]) -> dict[str, Any]:
     """Join results, each with the name of its file. Raises Setup if they do not belong together."""
     _check_mergeable(runs)
-    results, single_runs = [result for _, result in runs], _single_runs(runs)
+    results = [result for _, result in runs]
+    single_runs = _single_runs(runs)
     started_ms = min(run.started_ms for run in single_runs)
     offsets_ms = [run.started_ms - started_ms for run in single_runs]
     ends_ms = [run.started_ms - started_ms + run.elapsed_ms for run in single_runs]
@@ -127,7 +129,14 @@ def _single_runs(runs: Sequence[NamedResult]) -> list[_SingleRun]:
     for name, result in runs:
         for row in result.get("merged", {}).get("runs") or [{**result, "file": name, "start_ms": 0}]:
             started_ms = _started_ms(name, result) + round(row["start_ms"])
-            run = _SingleRun(name, row["file"], started_ms, row["elapsed_ms"], row["records"], row["bytes"])
+            run = _SingleRun(
+                source=name,
+                file=row["file"],
+                started_ms=started_ms,
+                elapsed_ms=row["elapsed_ms"],
+                records=row["records"],
+                bytes=row["bytes"],
+            )
             if former := by_identity.get(run.identity):
                 raise Setup(f"{former.source} and {name} hold the same run", "Specify each run only once.")
             by_identity[run.identity] = run
@@ -163,12 +172,12 @@ def _options(rows: Sequence[Result]) -> dict[str, Any]:
 def _windows(result: Result, offset_ms: float) -> list[StatsWindow]:
     return [
         StatsWindow(
-            offset_ms + row["start_ms"],
-            row["elapsed_ms"],
-            row["records"],
-            row["bytes"],
-            (row.get("avg_ms") or 0.0) * row["records"],
-            row.get("max_ms", 0.0),
+            start_ms=offset_ms + row["start_ms"],
+            elapsed_ms=row["elapsed_ms"],
+            records=row["records"],
+            bytes=row["bytes"],
+            total_ms=(row.get("avg_ms") or 0.0) * row["records"],
+            max_ms=row.get("max_ms", 0.0),
         )
         for row in result["series"]
     ]
@@ -183,7 +192,10 @@ def _edges(windows: Sequence[StatsWindow], elapsed_ms: float) -> list[float]:
 
 def _regrouped(windows: Sequence[StatsWindow], edges_ms: Sequence[float]) -> list[StatsWindow]:
     """The same records in the intervals between these times. Rounding loses no record and no byte."""
-    intervals = [StatsWindow(start_ms, end_ms - start_ms, 0, 0, 0.0, 0.0) for start_ms, end_ms in pairwise(edges_ms)]
+    intervals = [
+        StatsWindow(start_ms=start_ms, elapsed_ms=end_ms - start_ms, records=0, bytes=0, total_ms=0.0, max_ms=0.0)
+        for start_ms, end_ms in pairwise(edges_ms)
+    ]
     for window in windows:
         first = min(bisect_right(edges_ms, window.start_ms), len(intervals)) - 1
         stop = min(bisect_left(edges_ms, window.start_ms + window.elapsed_ms), len(intervals))
@@ -207,7 +219,8 @@ def _joined_latencies(runs: Sequence[NamedResult], summary_field: str, histogram
         except ValueError as error:
             raise Setup(f"The histogram of {name} cannot be read: {error}") from error
         # The histogram rounds its values, while the average and the maximum are exact.
-        exact, records = result.get(summary_field) or {}, sum(count for _, count in counts)
+        exact = result.get(summary_field) or {}
+        records = sum(count for _, count in counts)
         total_us = None if exact.get("avg") is None else round(exact["avg"] * 1000 * records)
         joined.join(Latencies(counts, total_us, round((exact.get("max") or 0) * 1000)))
     return joined

@@ -98,7 +98,9 @@ def _latency_rows(
 
 def _latency(name: str, first: float | None, second: float | None) -> ComparedMeasure:
     ratio = _ratio(first, second)
-    return ComparedMeasure(name, first, second, ratio, None, _latency_verdict(ratio))
+    return ComparedMeasure(
+        what=name, first=first, second=second, ratio=ratio, noise=None, verdict=_latency_verdict(ratio)
+    )
 
 
 def _rate(name: str, first: float | None, second: float | None, noise: float | None) -> ComparedMeasure:

@@ -28,7 +28,9 @@ from kcli.text.quantities import plain_setting
 from kcli_protocol.records.batch import CODECS
 
 CLIENT_ID = "perf-producer-client"
-RECORDS, RECORD_BYTES, INTERVAL_MS = 200_000, 1000, 5000
+RECORDS = 200_000
+RECORD_BYTES = 1000
+INTERVAL_MS = 5000
 MAX_RUNS = 200
 TOPIC_HELP = f"The topic. Default: {OWN_TOPIC}, which is created."
 
@@ -108,11 +110,14 @@ def sweep(
         raise Usage(f"These are {len(combinations)} runs; the maximum is {MAX_RUNS}.")
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
     guard.approve_change(connection)
-    runs, is_compressed = len(combinations), any(codec != "none" for codec, _, _ in combinations)
+    runs = len(combinations)
+    is_compressed = any(codec != "none" for codec, _, _ in combinations)
     writing = Writing(runs * records, record_size, duration_ms=runs * limits.duration_ms, is_compressed=is_compressed)
     room = disk_check.check_room(connection, [topic or OWN_TOPIC], writing)
     topic = topic or _create_topic(connection)
-    rows, failures, complaints = list[dict[str, Any]](), list[str](), list[str]()
+    rows = list[dict[str, Any]]()
+    failures = list[str]()
+    complaints = list[str]()
     stopped: BaseException | None = None
     with stop_on_signals():
         for number, (codec, run_acks, size) in enumerate(combinations, 1):

@@ -39,7 +39,8 @@ ACTIONS = {
     "list": "List the reassignments in progress.",
 }
 REQUIRED = {"execute": "reassignment-json-file", "verify": "reassignment-json-file", "cancel": "reassignment-json-file"}
-BROKERS, CONTROLLERS = "bootstrap-server", "bootstrap-controller"
+BROKERS = "bootstrap-server"
+CONTROLLERS = "bootstrap-controller"
 ALWAYS = {"command-config", "command-property", "output", "debug", "explain"}
 CHANGE = {"dry-run", "yes"}
 PERMITTED = {
@@ -163,7 +164,8 @@ def command(admin: Admin, action: str, controllers: bool, request: ReassignReque
         )
     if action == "list":
         return verify.list_reassignments(admin, controllers=controllers)
-    plan, timeout_ms = read_plan(request.reassignment_json_file), _parse_timeout(request.timeout)
+    plan = read_plan(request.reassignment_json_file)
+    timeout_ms = _parse_timeout(request.timeout)
     if action == "verify":
         verify_options = verify.VerifyOptions(
             request.preserve_throttles, request.strict, request.wait, timeout_ms, request.dry_run

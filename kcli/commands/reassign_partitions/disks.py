@@ -118,7 +118,8 @@ def _show_and_execute(
     )
     order.check(cluster.layout.policy.max_disk)
     changes = _directory_changes(log_dirs, moves)
-    rates, apply_options = cluster.layout.rates, plan_options.apply_options
+    rates = cluster.layout.rates
+    apply_options = plan_options.apply_options
     copies = [
         Copy(move.key, None, frozenset(), 0, move.size, rates.get(move.key, 0), frozenset({move.broker}))
         for move in moves
@@ -136,7 +137,8 @@ def _show_and_execute(
 def _directory_changes(
     log_dirs: Mapping[int, Sequence[LogDirectory]], moves: Iterable[DiskMove]
 ) -> list[DirectoryChange]:
-    added_replicas, added_bytes = Counter[tuple[int, str]](), Counter[tuple[int, str]]()
+    added_replicas = Counter[tuple[int, str]]()
+    added_bytes = Counter[tuple[int, str]]()
     for move in moves:
         for path, sign in ((move.source, -1), (move.destination, 1)):
             added_replicas[move.broker, path] += sign
@@ -144,11 +146,9 @@ def _directory_changes(
     changes = []
     for broker, directories in sorted(log_dirs.items()):
         for directory in (directory for directory in directories if not directory.error_code):
-            key, count, size = (
-                (broker, directory.path),
-                len(directory.replicas),
-                sum(row.size for row in directory.replicas),
-            )
+            key = (broker, directory.path)
+            count = len(directory.replicas)
+            size = sum(row.size for row in directory.replicas)
             capacity = directory.total_bytes if directory.total_bytes > 0 else None
             changes.append(
                 DirectoryChange(*key, (count, count + added_replicas[key]), (size, size + added_bytes[key]), capacity)

@@ -150,7 +150,8 @@ def _check_fit(
 
 def _warn_of_full_disks(plan: ReassignmentPlan, replicas: Mapping[TopicPartition, Replicas], log_dirs: LogDirs) -> None:
     """Like Kafka's tool, --execute starts all moves at once, whatever room there is."""
-    spaces, max_disk = disk_order.disk_spaces(log_dirs), plan.max_disk or MAX_DISK
+    spaces = disk_order.disk_spaces(log_dirs)
+    max_disk = plan.max_disk or MAX_DISK
     sizes = {replica.key: size for replica, size in sorted(replica_sizes(log_dirs).items(), key=itemgetter(1))}
     total = sum(sizes.get(target.key, 0) for target in plan.targets)
     if all(total <= space.room(max_disk) for space in spaces.values()):

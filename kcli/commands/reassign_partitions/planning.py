@@ -177,7 +177,8 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
         except Failure as failure:
             # A suggested command would go to the default cluster, which need not be that of the snapshot.
             if failure.command:
-                failure.advice, failure.command = f"{failure.advice} {WITHOUT_SNAPSHOT}", ()
+                failure.advice = f"{failure.advice} {WITHOUT_SNAPSHOT}"
+                failure.command = ()
             raise
 
     return options.together(

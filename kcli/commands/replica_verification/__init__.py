@@ -118,7 +118,9 @@ def _verify(admin: Admin, request: VerificationRequest) -> Report:
         admin, replicas, (EARLIEST if request.once else LATEST) if request.since is None else request.since
     )
     ends = _offsets(admin, replicas, LATEST)
-    differences, last_report_s, reports = list[BatchDifference](), time.monotonic(), 0
+    differences = list[BatchDifference]()
+    last_report_s = time.monotonic()
+    reports = 0
     differing_topics = set[str]()
     _print_line(render.STARTED)
     while True:
@@ -143,7 +145,8 @@ def _verify(admin: Admin, request: VerificationRequest) -> Report:
         is_done = has_diverged or (request.once and lag.records <= 0)
         is_report_due = time.monotonic() - last_report_s >= request.report_interval_ms / 1000
         if (is_done and not has_diverged) or is_report_due:
-            last_report_s, reports = time.monotonic(), reports + 1
+            last_report_s = time.monotonic()
+            reports = reports + 1
             _print_line(render.lag(lag, len(offsets)))
         if is_done or reports == request.rounds:
             return Report("", render.data(len(offsets), lag, differences), failed=bool(differences))

@@ -8,7 +8,8 @@ STARTED = "verification process is started"
 
 
 def difference(difference: BatchDifference) -> str:
-    (first, other), (first_batch, other_batch) = difference.replicas, difference.batches
+    (first, other) = difference.replicas
+    (first_batch, other_batch) = difference.batches
     partition = f"partition {difference.partition}"
     if difference.of_offsets:
         return (

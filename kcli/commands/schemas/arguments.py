@@ -178,5 +178,6 @@ def unknown_subject(registry: Readable, subject: str) -> Failure:
     subjects = registry.subjects(deleted=True)
     if subject in subjects:
         return Setup(f"The subject {subject} was deleted", "See:", command=("schemas", "list", "--deleted"))
-    message, suggestion = f"There is no subject {subject} at {registry.url}", plan.did_you_mean(subject, subjects)
+    message = f"There is no subject {subject} at {registry.url}"
+    suggestion = plan.did_you_mean(subject, subjects)
     return Setup(message, suggestion or "See:", command=() if suggestion else ("schemas", "list"))

@@ -14,7 +14,8 @@ from kcli.records.registry.client import RegistryClient
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 from kcli.report import Report
 
-CONFLICT, INVALID_SCHEMA = 409, 42201
+CONFLICT = 409
+INVALID_SCHEMA = 42201
 
 
 @click.command(

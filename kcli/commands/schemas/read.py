@@ -80,7 +80,8 @@ def show(registry: Readable, subject: str | None, version: int | str | None, sch
         if not (schema_id.isascii() and schema_id.isdigit()):
             return render.schema_of_id(schema_id, registry.schema_by_guid(schema_id), None, with_heading=with_heading)
         number = int(schema_id)
-        schema, users = registry.schema_by_id(number, context), registry.subjects_of_id(number, context)
+        schema = registry.schema_by_id(number, context)
+        users = registry.subjects_of_id(number, context)
         return render.schema_of_id(number, schema, users, with_heading=with_heading)
     if subject is None or schema_id is not None:
         raise Usage("Specify either a SUBJECT (optionally with --version) or an --id")
@@ -169,7 +170,8 @@ def check(registry: RegistryClient, subject: str, file: SchemaFile, version: int
     Also warns about Avro changes that registries accept, but that make consumers fail or read different values.
     """
     latest = arguments.latest_version(registry, subject)
-    schema, level = arguments.load(registry, subject, file, latest), registry.compatibility(subject)
+    schema = arguments.load(registry, subject, file, latest)
+    level = registry.compatibility(subject)
     if latest is None and version is not None:
         raise arguments.unknown_subject(registry, subject)
     with explaining(registry, subject):

@@ -88,9 +88,11 @@ def indented(value: object, margin: str = "", label: str = "") -> str:
     if margin and _is_flat(value) and len(line := f"{margin}{label}{_in_one_line(value)}") <= WIDTH:
         return line
     if isinstance(value, list):
-        lines, brackets = [indented(element, f"{margin}  ") for element in value], "[]"
+        lines = [indented(element, f"{margin}  ") for element in value]
+        brackets = "[]"
     else:
-        lines, brackets = [indented(part, f"{margin}  ", f"{_in_one_line(key)}: ") for key, part in value.items()], "{}"
+        lines = [indented(part, f"{margin}  ", f"{_in_one_line(key)}: ") for key, part in value.items()]
+        brackets = "{}"
     return f"{margin}{label}{brackets[0]}\n" + ",\n".join(lines) + f"\n{margin}{brackets[1]}"
 
 

@@ -24,7 +24,8 @@ def describe(admin: Admin, request: GroupsRequest) -> Report:
     groups = describe_groups(admin, names, failed)
     shows_offsets = not request.members and request.state is None
     starts = {name: start_offsets(admin, name, failed) for name in groups} if shows_offsets else {}
-    text, data = [], []
+    text = []
+    data = []
     for name, described in groups.items():
         if name in failed:
             continue

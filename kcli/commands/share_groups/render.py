@@ -60,7 +60,8 @@ def state(group: Group, *, verbose: bool) -> str:
         ("GROUP", "COORDINATOR (ID)", "STATE", "GROUP-EPOCH", "ASSIGNMENT-EPOCH", "#MEMBERS"),
         (group.id, coordinator, group.state, str(group.epoch), str(group.target_epoch), str(len(group.members))),
     ]
-    first, second = _width([group.id]), max(WIDEST, len(coordinator))
+    first = _width([group.id])
+    second = max(WIDEST, len(coordinator))
     return _table(
         f"{name:<{first}} {address:<{second}} {group_state:<{NARROW}} "
         + (f"{epoch:<12} {assigned:<17} " if verbose else "")

@@ -31,7 +31,9 @@ MAX_FIELDS = 1000
 # Schemas whose types use each other can describe any number of columns. Further ones without values are JSON.
 MAX_EMPTY_COLUMNS = 5000
 # The most digits that a DECIMAL, a BIGINT and a DOUBLE hold exactly.
-DECIMAL_DIGITS, BIGINT_DIGITS, DOUBLE_DIGITS = 38, 18, 15
+DECIMAL_DIGITS = 38
+BIGINT_DIGITS = 18
+DOUBLE_DIGITS = 15
 # DuckDB chooses these for any positive numbers, and for mixed signs. Unsigned types cannot be subtracted safely.
 WIDE_INTEGERS = ("UBIGINT", "HUGEINT")
 NUMBERS = (INTEGER, DOUBLE, *WIDE_INTEGERS)
@@ -69,7 +71,10 @@ class TypeChooser:
     """Chooses the type of a topic's keys or values. `warnings` are for the user."""
 
     def __init__(self, topic: str, part: str, values: StoredValues, typing: Typing) -> None:
-        self._topic, self._part, self._values, self._typing = topic, part, values, typing
+        self._topic = topic
+        self._part = part
+        self._values = values
+        self._typing = typing
         self._empty_columns = 0
         self.warnings: list[str] = []
 
@@ -122,7 +127,8 @@ class TypeChooser:
             items = [item for other in declared if isinstance(other, Items) for item in other.declared]
             return f"{self._choose((*path, Every.ITEM), items, observed[0], around)}[]"
         if isinstance(observed, dict) and maps and not records:
-            entry_path, entries = (*path, Every.ENTRY), [entry for other in maps for entry in other.declared]
+            entry_path = (*path, Every.ENTRY)
+            entries = [entry for other in maps for entry in other.declared]
             entry = self._values.structure(entry_path) if observed else UNKNOWN
             return f"MAP(VARCHAR, {self._choose(entry_path, entries, entry, around)})"
         if isinstance(observed, dict):
@@ -144,7 +150,8 @@ class TypeChooser:
         used = {name.lower() for name in used_fields or ()}
         # If a name is mistyped, DuckDB needs all names to suggest another.
         if used and used <= lower_names:
-            names, lower_names = [name for name in names if name.lower() in used], used
+            names = [name for name in names if name.lower() in used]
+            lower_names = used
         # SQL has no empty names, and ignores their case.
         if not names or len(lower_names) < len(names) or (len(names) > MAX_FIELDS and not records):
             return self._json(path)

@@ -17,7 +17,11 @@ if TYPE_CHECKING:
     from google.protobuf.descriptor import Descriptor, FieldDescriptor
     from referencing._core import Resolver
 
-TEXT, BOOLEAN, INTEGER, DOUBLE, JSON = "VARCHAR", "BOOLEAN", "BIGINT", "DOUBLE", "JSON"
+TEXT = "VARCHAR"
+BOOLEAN = "BOOLEAN"
+INTEGER = "BIGINT"
+DOUBLE = "DOUBLE"
+JSON = "JSON"
 # Of two of these, the earlier one can hold the values of both.
 TIMES = ("TIMESTAMPTZ", "TIMESTAMP", "DATE", "TIME", "INTERVAL")
 
@@ -108,7 +112,8 @@ def _avro_type(schema: Any, namespace: str, named: dict[str, Declared]) -> Decla
 
 
 def _avro_named_type(schema: Mapping[str, Any], enclosing_namespace: str, named: dict[str, Declared]) -> Declared:
-    name, namespace = schema["name"], schema.get("namespace", enclosing_namespace)
+    name = schema["name"]
+    namespace = schema.get("namespace", enclosing_namespace)
     full_name = name if "." in name or not namespace else f"{namespace}.{name}"
     if schema["type"] in ("enum", "fixed"):
         named[full_name] = [_avro_simple_type(schema)]
@@ -209,7 +214,8 @@ def _json_type(schema: Any, resolver: "Resolver[Any]", visited: dict[int, Declar
         if kind in _JSON_TYPES
     ]
     # Containers are added before their contents are read, which may refer to them.
-    record, items = Fields(), Items([])
+    record = Fields()
+    items = Items([])
     declared += [record] if "object" in kinds or "properties" in schema else []
     declared += [items] if "array" in kinds or "items" in schema else []
     if "$ref" in schema:

@@ -46,7 +46,8 @@ class RecordColumns:
     """
 
     def __init__(self, names: Sequence[str], decoder: RecordDecoder, census: SchemaCensus) -> None:
-        self._decoder, self._census = decoder, census
+        self._decoder = decoder
+        self._census = census
         self._values: dict[str, list[object]] = {name: [] for name in names}
         self._converted: list[pyarrow.Table] = []
         self.count = self.size = self._converted_size = 0
@@ -70,7 +71,8 @@ class RecordColumns:
 
     def take(self) -> pyarrow.Table:
         self._convert()
-        tables, self._converted = self._converted, []
+        tables = self._converted
+        self._converted = []
         self.count = self.size = self._converted_size = 0
         return pyarrow.concat_tables(tables)
 
@@ -102,7 +104,8 @@ class RecordColumns:
             decoded = [self._decoder.value(record.value, record.headers, batch.topic) for record in records]
         schemas = [item.schema for item in decoded if item is not None]
         self.schemas[part].update(zip(map(id, schemas), schemas, strict=True))
-        plain, undecodable = [], 0
+        plain = []
+        undecodable = 0
         for record, item in zip(records, decoded, strict=True):
             if item is None and (data := getattr(record, part)) is not None:
                 if framing.frame_of(data, record.headers, part) is None:

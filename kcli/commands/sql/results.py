@@ -48,7 +48,8 @@ def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, .
 
     DuckDB may return a few rows in several batches. They are joined, because a table's columns are aligned per page.
     """
-    batches, is_first = result.to_arrow_reader(PAGE_ROWS), True  # DuckDB's other ways compute all rows at once
+    batches = result.to_arrow_reader(PAGE_ROWS)  # DuckDB's other methods compute all rows at once
+    is_first = True
     page: list[tuple[str | None, ...]] = []
     while True:
         try:
@@ -60,6 +61,7 @@ def _pages(result: duckdb.DuckDBPyRelation) -> Iterator[list[tuple[str | None, .
         page += zip(*(column.to_pylist() for column in batch.columns), strict=True)
         if len(page) >= PAGE_ROWS:
             yield page
-            page, is_first = [], False
+            page = []
+            is_first = False
     if page or is_first:
         yield page

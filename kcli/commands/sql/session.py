@@ -35,8 +35,11 @@ class Session:
     def __init__(
         self, tables: Database, connection: Connection, admin: Admin, read_options: ReadOptions, output: str
     ) -> None:
-        self._database, self._connection, self._admin = tables, connection, admin
-        self._read_options, self._output = read_options, output
+        self._database = tables
+        self._connection = connection
+        self._admin = admin
+        self._read_options = read_options
+        self._output = output
         self.table_names: list[str] = []
 
     def refresh_tables(self) -> frozenset[str]:

@@ -33,7 +33,9 @@ from kcli.records.serialization.decoder import RecordDecoder
 from kcli.text.units import count_of, format_size
 
 # Records go to the database in chunks. The first ones are small, since a LIMIT may need no more.
-FIRST_CHUNK_RECORDS, MAX_CHUNK_RECORDS, MAX_CHUNK_BYTES = 1000, 250_000, 32 << 20
+FIRST_CHUNK_RECORDS = 1000
+MAX_CHUNK_RECORDS = 250_000
+MAX_CHUNK_BYTES = 32 << 20
 ENDS_BY_TIME = "Reading stops one minute after the time range. To include late records, add --read-to-end."
 
 
@@ -72,11 +74,16 @@ class TopicReading:
     def __init__(
         self, database: Database, connection: Connection, statement: str, needs: Needs, options: ReadOptions
     ) -> None:
-        self._database, self._connection, self._options = database, connection, options
-        self._statement, self._needs = statement, needs
+        self._database = database
+        self._connection = connection
+        self._options = options
+        self._statement = statement
+        self._needs = needs
         self._find_source = cache(partial(discovery.schema_source, connection))
-        self._decoder, self._bar = RecordDecoder(self._find_source, notation=Notation.NUMERIC), ReadProgressBar()
-        self._census, self._has_only_doubles = SchemaCensus(), False
+        self._decoder = RecordDecoder(self._find_source, notation=Notation.NUMERIC)
+        self._bar = ReadProgressBar()
+        self._census = SchemaCensus()
+        self._has_only_doubles = False
         self._tables = {topic: TopicTable(database, topic, needs.columns) for topic in needs.topics}
         self._records = {
             topic: RecordColumns(table.columns, self._decoder, self._census) for topic, table in self._tables.items()

@@ -20,7 +20,8 @@ class TopicSchemas:
     """Each schema is fetched once. `problems` says which could not be used; the records give the types then."""
 
     def __init__(self, source: SchemaSource) -> None:
-        self._source, self._is_down = source, False
+        self._source = source
+        self._is_down = False
         self._named: dict[tuple[str, int | str], Schema] = {}
         self._versions: dict[str, list[Schema]] = {}
         self._declared: dict[tuple[Schema, frozenset[str]], Declared] = {}

@@ -111,7 +111,9 @@ def command(admin: Admin, request: ResetRequest) -> Report:
     Without --dry-run, the reset takes effect immediately. Stop the application first, and clean up its local state
     separately. If another application's ID starts with this ID, its topics are kept as long as its group exists.
     """
-    application_id, force, dry_run = request.application_id, request.force, request.dry_run
+    application_id = request.application_id
+    force = request.force
+    dry_run = request.dry_run
     with _error_prefix():
         group = _group(admin, application_id, force=force)
         topics = set_order({topic.name for topic in admin.list_topics()})
@@ -232,7 +234,8 @@ def _remove_members(admin: Admin, group: Group, *, dry_run: bool) -> None:
 def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str]) -> tuple[Offsets, list[str]]:
     """Commit the new offsets of the group; return them, and the topics that do not exist."""
     group = request.application_id
-    inputs, intermediate = plan.split(request.input_topics), plan.split(request.intermediate_topics)
+    inputs = plan.split(request.input_topics)
+    intermediate = plan.split(request.intermediate_topics)
     _print_topics(inputs, intermediate)
     missing = []
     for kind, names in (("input", inputs), ("intermediate", intermediate)):

@@ -28,7 +28,8 @@ def new_offsets(
         return _at_time(admin, partitions, timestamp.ms)
     if scenario.by_duration is not None:
         return _at_time(admin, partitions, options.now_ms() - resets.parse_duration(scenario.by_duration))
-    starts, ends = list_offsets(admin, partitions, EARLIEST), list_offsets(admin, partitions, LATEST)
+    starts = list_offsets(admin, partitions, EARLIEST)
+    ends = list_offsets(admin, partitions, LATEST)
     if scenario.to_offset is not None:
         offsets = dict.fromkeys(partitions, scenario.to_offset)
     elif scenario.shift_by is not None:

@@ -38,7 +38,8 @@ ACTIONS = {
 SCENARIOS = (
     "to-earliest", "to-current", "to-latest", "by-duration", "to-datetime", "from-file", "shift-by", "to-offset"
 )  # fmt: skip
-ALL_INTERNAL, INTERNAL = "delete-all-internal-topics", "delete-internal-topic"
+ALL_INTERNAL = "delete-all-internal-topics"
+INTERNAL = "delete-internal-topic"
 
 
 class _Tool(options.Tool):

@@ -21,7 +21,8 @@ def describe(admin: Admin, request: GroupsRequest, *, topology: bool) -> Report:
     names = lookup.choose_groups(admin, request.group, failed, lookup.STREAMS, all_groups=request.all_groups)
     if topology:
         return _describe_topologies(admin, names, failed)
-    text, data = [], []
+    text = []
+    data = []
     for name, described in describe_groups(admin, names, failed).items():
         rows = None
         if not request.members and request.state is None:

@@ -65,7 +65,8 @@ def reset_offsets(
     plans: Resets = {
         name: plan.offset_resets(new_offsets[name], committed[name]) if name in new_offsets else () for name in names
     }
-    unknown_lines, failures = unknown.error_lines(failed), tuple[str, ...]()
+    unknown_lines = unknown.error_lines(failed)
+    failures = tuple[str, ...]()
     preview = render.reset_preview(plans, as_table=results.has_own_view(request))
     preview += [f"deletes the topic {topic}" for topics in internal.values() for topic in topics]
     refused_topics: dict[str, dict[str, Refused]] = {}

@@ -56,7 +56,8 @@ DELETE_CONFIG = (
     "The config will be fully removed in future releases."
 )
 ID_WINS = "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID"
-MOVES_MS, SILENCE_MS = 2000, 1000
+MOVES_MS = 2000
+SILENCE_MS = 1000
 
 
 class TopicsRequest(NamedTuple):
@@ -289,7 +290,9 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
 
 
 def create(admin: Admin, request: TopicsRequest) -> Report:
-    topic, partitions, replication_factor = request.topic, request.partitions, request.replication_factor
+    topic = request.topic
+    partitions = request.partitions
+    replication_factor = request.replication_factor
     assignment = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
     pairs = plan.split_config_lists(request.config) if options.is_short_form() else request.config
     configs = _check_configs(plan.parse_configs(pairs))

@@ -14,7 +14,9 @@ from kcli.topics.plan import selection
 from kcli.topics.plan.internal_topics import is_internal
 from kcli.topics.render.configs import config_table
 
-NO_LEADER, OUT_OF_SYNC, UNDER_MIN_ISR = "no leader", "out of sync", "under min ISR"
+NO_LEADER = "no leader"
+OUT_OF_SYNC = "out of sync"
+UNDER_MIN_ISR = "under min ISR"
 ALARMS = (NO_LEADER, OUT_OF_SYNC, UNDER_MIN_ISR)
 # How each condition of --describe continues "No partition ...".
 CONDITIONS = {
@@ -62,7 +64,8 @@ def description(selected: Selected, sizes: Sizes | None, now_ms: int, *, with_pa
 def partition_table(selected: Iterable[Selected], sizes: Sizes | None, now_ms: int, *, with_topic: bool) -> list[str]:
     headings = [*(["TOPIC"] if with_topic else []), "PARTITION", "LEADER", "REPLICAS", "ISR"]
     headings += () if sizes is None else ("FIRST", "LAST", "SIZE", "LAST-WRITE")
-    rows, statuses = [], []
+    rows = []
+    statuses = []
     for described, partitions in selected:
         name = described.topic.name
         for partition in partitions:

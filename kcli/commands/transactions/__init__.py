@@ -131,7 +131,8 @@ def abort(
             # The prompt of a protected context may wait for hours, so the transaction is looked up after it.
             guard.approve_change()
         producer = plan.find_open_transaction(_producers(admin, key, None), key, start_offset)
-        producer_id, producer_epoch = producer.producer_id, producer.epoch
+        producer_id = producer.producer_id
+        producer_epoch = producer.epoch
         coordinator_epoch = producer.coordinator_epoch
     elif producer_id is None:
         raise Failure(IDENTIFIED)
@@ -199,7 +200,8 @@ def _describe_transactions(
     admin: Admin, listed: Sequence[TransactionListing]
 ) -> tuple[dict[str, Transaction], set[int]]:
     """The transactions by id, and the producers whose transactions could not be described."""
-    transactions, unknown_producers = dict[str, Transaction](), set[int]()
+    transactions = dict[str, Transaction]()
+    unknown_producers = set[int]()
     answers = admin.describe_transactions([listing.id for listing in listed]) if listed else {}
     for listing in listed:
         answer = answers[listing.id]

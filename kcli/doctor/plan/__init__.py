@@ -26,13 +26,25 @@ from kcli.doctor.plan import (
 )
 
 # The parts of a snapshot.
-BROKERS, CERTIFICATES, QUORUM, CLOCKS = "brokers", "certificates", "quorum", "clocks"
-TOPICS, SETTINGS, DIRECTORIES = "topics", "broker settings", "log directories"
-GROUPS, TRANSACTIONS, QUOTAS, MACHINE = "groups", "transactions", "quotas", "machine"
-DEAD_LETTERS, RATES, TOPIC_USE = "dead-letter topics", "write rates", "use of topics"
+BROKERS = "brokers"
+CERTIFICATES = "certificates"
+QUORUM = "quorum"
+CLOCKS = "clocks"
+TOPICS = "topics"
+SETTINGS = "broker settings"
+DIRECTORIES = "log directories"
+GROUPS = "groups"
+TRANSACTIONS = "transactions"
+QUOTAS = "quotas"
+MACHINE = "machine"
+DEAD_LETTERS = "dead-letter topics"
+RATES = "write rates"
+TOPIC_USE = "use of topics"
 FAULTS = "faults"
 # These come with the topics, if the cluster offers them. A service that places replicas itself offers no PLACEMENT.
-REASSIGNMENTS, REPLICAS, PLACEMENT = "reassignments", "replicas", "placement of replicas"
+REASSIGNMENTS = "reassignments"
+REPLICAS = "replicas"
+PLACEMENT = "placement of replicas"
 # Parts that may be reported as unknown. A broker that does not answer is not an unknown part but a finding.
 OPTIONAL_PARTS = (
     TOPICS, GROUPS, TRANSACTIONS, DIRECTORIES, SETTINGS, QUOTAS, DEAD_LETTERS, QUORUM, CLOCKS, CERTIFICATES, MACHINE,

@@ -28,7 +28,8 @@ def leaders(snapshot: Snapshot) -> Iterator[Finding]:
     }
     if not preferred_leaders or snapshot.has_no_controller:  # without a controller there are no elections
         return
-    preferred, lost = Counter(row.replicas[0] for _, row in partitions), Counter(preferred_leaders.values())
+    preferred = Counter(row.replicas[0] for _, row in partitions)
+    lost = Counter(preferred_leaders.values())
     is_imbalanced = any(lost[broker] > MAX_IMBALANCE * preferred[broker] for broker in lost)
     facts: dict[str, Fact] = {
         "count": len(preferred_leaders),
@@ -63,7 +64,14 @@ def cordons(snapshot: Snapshot) -> Iterator[Finding]:
                 message = "Broker {broker} is cordoned and receives no new replicas; it has {count}."
             entity = ("--entity-type", "brokers", "--entity-name", str(broker))
             command = ("configs", "--alter", *entity, "--delete-config", CORDONED_LOG_DIRS)
-            yield Finding("cordons", NOTE, message, facts, "To remove the cordon after maintenance:", (command,))
+            yield Finding(
+                check="cordons",
+                severity=NOTE,
+                message=message,
+                facts=facts,
+                advice="To remove the cordon after maintenance:",
+                commands=(command,),
+            )
 
 
 def racks(snapshot: Snapshot) -> Iterator[Finding]:
@@ -98,4 +106,11 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
         if keys:
             facts: dict[str, Fact] = {"partitions": partition_names(keys)}
             advice = "To preview a rack-aware reassignment:"
-            yield Finding("racks", WARNING, message, facts, advice, (("reassign", "balance"),))
+            yield Finding(
+                check="racks",
+                severity=WARNING,
+                message=message,
+                facts=facts,
+                advice=advice,
+                commands=(("reassign", "balance"),),
+            )

@@ -21,12 +21,19 @@ from kcli.doctor.model import (
 )
 from kcli.text.units import count_of
 
-FULL, NEARLY_FULL = 0.95, 0.85  # of a disk; brokers stop when a disk has no space left
-HOUR_MS, DAY_MS = 3_600_000, 86_400_000
+# Fractions of a disk. Brokers stop when a disk has no space left.
+FULL = 0.95
+NEARLY_FULL = 0.85
+
+HOUR_MS = 3_600_000
+DAY_MS = 86_400_000
 FORECAST_MS = HOUR_MS  # between two measurements: the growth of a minute does not tell when a disk will be full
 SOON_MS = 7 * DAY_MS
 SAME_DISK = 0.01  # of a disk: brokers on the same disk may report a free space that differs by this much
-MANY_FILES, TOO_MANY_FILES = 0.8, 0.95  # of what a process may have open
+# Fractions of a process's limit of open files.
+MANY_FILES = 0.8
+TOO_MANY_FILES = 0.95
+
 OPEN_FILES = "open files and connections", "Raise the limit: LimitNOFILE=100000 in systemd, or ulimit -n."
 MEMORY_MAPS = "memory-mapped files", "Raise the limit: sysctl -w vm.max_map_count=262144, and keep it in /etc/sysctl.d."
 LITTLE_MEMORY = 0.05  # of the machine's memory: the system needs free memory to cache logs
@@ -115,7 +122,8 @@ def _full_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDire
 
 def _time_until_full(snapshot: Snapshot, disk: LogDirectory, earlier: DiskSpace) -> int | None:
     """The time in ms until a disk is full; None if the measurements are too close, or the disk does not fill."""
-    passed_ms, growth = snapshot.seen_ms - earlier.seen_ms, earlier.usable_bytes - disk.usable_bytes
+    passed_ms = snapshot.seen_ms - earlier.seen_ms
+    growth = earlier.usable_bytes - disk.usable_bytes
     return disk.usable_bytes * passed_ms // growth if passed_ms >= FORECAST_MS and growth > 0 else None
 
 
@@ -154,7 +162,8 @@ def machine(snapshot: Snapshot) -> Iterator[Finding]:
                 yield Finding("machine", severity, message, facts, advice)
         if process.stray_logs:
             yield _stray_logs(process)
-    total, available = local.total_bytes, local.available_bytes
+    total = local.total_bytes
+    available = local.available_bytes
     if local.processes and total and available is not None and available < LITTLE_MEMORY * total:
         message = "This machine runs brokers and has only {available} of {total} memory available."
         advice = "Brokers may slow down or be killed. To see what uses the memory: ps aux --sort=-rss | head"

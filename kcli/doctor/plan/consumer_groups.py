@@ -50,13 +50,25 @@ def groups(snapshot: Snapshot) -> Iterator[Finding]:
     if omitted := [group.group for group in lagging[MAX_GROUPS:]]:
         facts: dict[str, Fact] = {"count": len(omitted), "groups": names(omitted)}
         yield Finding(
-            "groups", WARNING, "Consumer lag also affects another {count group}: {groups}.", facts, None, (("lag",),)
+            check="groups",
+            severity=WARNING,
+            message="Consumer lag also affects another {count group}: {groups}.",
+            facts=facts,
+            advice=None,
+            commands=(("lag",),),
         )
     if abandoned:
         options = [word for name in abandoned[:MAX_GROUPS] for word in ("--group", name)]
         facts = {"count": len(abandoned), "groups": names(abandoned)}
         message = "Console consumers have left {count group} behind: {groups}."
-        yield Finding("groups", NOTE, message, facts, "To delete them:", (("consumer-groups", "--delete", *options),))
+        yield Finding(
+            check="groups",
+            severity=NOTE,
+            message=message,
+            facts=facts,
+            advice="To delete them:",
+            commands=(("consumer-groups", "--delete", *options),),
+        )
 
 
 def _rebalancing_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
@@ -69,7 +81,14 @@ def _rebalancing_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
     message = "Group {group} has been rebalancing for {apart} and cannot consume until that finishes"
     message += "; its lag is {lag record}." if group.unread else "."
     advice = "A rebalance waits up to max.poll.interval.ms for members that are too busy to poll. To list the members:"
-    return Finding("groups", WARNING, message, facts, advice, (_describe_members(group),))
+    return Finding(
+        check="groups",
+        severity=WARNING,
+        message=message,
+        facts=facts,
+        advice=advice,
+        commands=(_describe_members(group),),
+    )
 
 
 def _stuck_partitions(group: GroupProgress) -> list[StuckPartition]:
@@ -89,7 +108,8 @@ def _stuck_group(group: GroupProgress, snapshot: Snapshot) -> Iterator[Finding]:
 
 def _stuck_partition(stuck: StuckPartition) -> Finding:
     """A long transaction or a guess is no alarm, and is shown only if the check is named."""
-    place, (topic, index) = stuck.place, stuck.place.partition
+    place = stuck.place
+    (topic, index) = stuck.place.partition
     facts: dict[str, Fact] = {
         "group": Name(place.group),
         "partition": Name(f"{topic}-{index}"),
@@ -118,18 +138,44 @@ def _lagging_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
     if older and older.committed != group.committed:  # consumers that are not members may commit, too
         message = f"Group {{group}} has {lag}"
         return Finding(
-            "groups", WARNING, message, facts, "It is making progress. To see whether it is catching up:", (watch_lag,)
+            check="groups",
+            severity=WARNING,
+            message=message,
+            facts=facts,
+            advice="It is making progress. To see whether it is catching up:",
+            commands=(watch_lag,),
         )
     if not group.members:
         message = f"Group {{group}} has no members and {lag}"
         command = ("lag", "--group", group.group, "--partitions")
-        return Finding("groups", WARNING, message, facts, "Start its consumers. To see its offsets:", (command,))
+        return Finding(
+            check="groups",
+            severity=WARNING,
+            message=message,
+            facts=facts,
+            advice="Start its consumers. To see its offsets:",
+            commands=(command,),
+        )
     if older:
         message = f"Group {{group}} is making no progress and has {lag}"
         advice = "Its members are not committing offsets. Check their logs. To list them:"
-        return Finding("groups", CRITICAL, message, facts, advice, (_describe_members(group),))
+        return Finding(
+            check="groups",
+            severity=CRITICAL,
+            message=message,
+            facts=facts,
+            advice=advice,
+            commands=(_describe_members(group),),
+        )
     message = f"Group {{group}} has {lag}"
-    return Finding("groups", WARNING, message, facts, "To see whether it is catching up:", (watch_lag,))
+    return Finding(
+        check="groups",
+        severity=WARNING,
+        message=message,
+        facts=facts,
+        advice="To see whether it is catching up:",
+        commands=(watch_lag,),
+    )
 
 
 def _describe_members(group: GroupProgress) -> tuple[str, ...]:
@@ -241,7 +287,9 @@ def _expiring_records(group: GroupProgress, rows: Iterable[UnreadPartition], sna
         )
     advice = f"{('Speed up' if group.members else 'Start')} its consumers, or increase the retention:"
     command = alter_topic(topic, "--add-config", f"retention.ms={2 * retention_ms}")
-    return Finding("retention", CRITICAL, message, facts, advice, (command,))
+    return Finding(
+        check="retention", severity=CRITICAL, message=message, facts=facts, advice=advice, commands=(command,)
+    )
 
 
 def _displaced_records(

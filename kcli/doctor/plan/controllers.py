@@ -47,18 +47,20 @@ def quorum(snapshot: Snapshot) -> Iterator[Finding]:
         advice = "Start them. To see the lag of each controller:"
         with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
         yield Finding(
-            "quorum",
-            WARNING,
-            message,
-            {"late": late, "voters": len(voters)},
-            advice,
-            DESCRIBE_QUORUM,
+            check="quorum",
+            severity=WARNING,
+            message=message,
+            facts={"late": late, "voters": len(voters)},
+            advice=advice,
+            commands=DESCRIBE_QUORUM,
             is_effect_of_dead_broker={*late} <= with_replicas - snapshot.alive,
         )
     elif len(voters) == 2:
         message = "The quorum has only two controllers. If either fails, no metadata changes are possible."
         advice = "Three controllers tolerate one failure."
-        yield Finding("quorum", NOTE, message, {"voters": 2}, advice, DESCRIBE_QUORUM)
+        yield Finding(
+            check="quorum", severity=NOTE, message=message, facts={"voters": 2}, advice=advice, commands=DESCRIBE_QUORUM
+        )
 
 
 def late_controllers(snapshot: Snapshot) -> list[int]:

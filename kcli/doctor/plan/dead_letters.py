@@ -7,11 +7,17 @@ from kcli.doctor.model import WARNING, DeadLetterSetup, Fact, Finding, Name, Sna
 from kcli.doctor.plan.naming import alter_topic, names
 
 CHECK = "dead-letters"
-TOPIC_NAME, COPIES = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable"
-ENABLE, POLICY = "errors.deadletterqueue.group.enable", "cleanup.policy"
-PREFIX, AUTO_CREATE = "errors.deadletterqueue.topic.name.prefix", "errors.deadletterqueue.auto.create.topics.enable"
-GROUP_SETTINGS, TOPIC_SETTINGS, BROKER_SETTINGS = (TOPIC_NAME, COPIES), (ENABLE, POLICY), (PREFIX, AUTO_CREATE)
-SHARE_VERSION, FIRST_LEVEL = "share.version", 2
+TOPIC_NAME = "errors.deadletterqueue.topic.name"
+COPIES = "errors.deadletterqueue.copy.record.enable"
+ENABLE = "errors.deadletterqueue.group.enable"
+POLICY = "cleanup.policy"
+PREFIX = "errors.deadletterqueue.topic.name.prefix"
+AUTO_CREATE = "errors.deadletterqueue.auto.create.topics.enable"
+GROUP_SETTINGS = (TOPIC_NAME, COPIES)
+TOPIC_SETTINGS = (ENABLE, POLICY)
+BROKER_SETTINGS = (PREFIX, AUTO_CREATE)
+SHARE_VERSION = "share.version"
+FIRST_LEVEL = 2
 LOST = "Dead-letter records of {groups group} are being lost: "
 ILLEGAL_CHARACTER = re.compile(r"[^a-zA-Z0-9._-]")
 MAX_NAME_LENGTH = 249
@@ -23,7 +29,14 @@ def dead_letters(snapshot: Snapshot) -> Iterator[Finding]:
         facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "level": snapshot.share_version}
         message = f"{LOST}they require {SHARE_VERSION} {FIRST_LEVEL}, but the cluster has {{level}}."
         command = ("features", "upgrade", "--feature", f"{SHARE_VERSION}={FIRST_LEVEL}")
-        yield Finding(CHECK, WARNING, message, facts, "When all nodes run Kafka 4.4 or later:", (command,))
+        yield Finding(
+            check=CHECK,
+            severity=WARNING,
+            message=message,
+            facts=facts,
+            advice="When all nodes run Kafka 4.4 or later:",
+            commands=(command,),
+        )
     by_topic: dict[str, list[DeadLetterSetup]] = {}
     for setup in setups:
         by_topic.setdefault(setup.topic, []).append(setup)
@@ -33,7 +46,8 @@ def dead_letters(snapshot: Snapshot) -> Iterator[Finding]:
 
 def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> Iterator[Finding]:
     """The problems of one dead-letter topic, given the setups of the groups that name it."""
-    topic, settings = setups[0].topic, setups[0].topic_settings
+    topic = setups[0].topic
+    settings = setups[0].topic_settings
     facts: dict[str, Fact] = {"groups": names(setup.group for setup in setups), "topic": Name(topic)}
     prefixes = _broker_values(snapshot, PREFIX)
     missing_prefixes = [prefix for prefix in prefixes if not topic.startswith(prefix)]
@@ -42,18 +56,40 @@ def _topic_findings(snapshot: Snapshot, setups: Sequence[DeadLetterSetup]) -> It
     elif settings is None:
         if "false" in _broker_values(snapshot, AUTO_CREATE):
             message = f"{LOST}topic {{topic}} does not exist, and brokers are not allowed to create it."
-            yield Finding(CHECK, WARNING, message, facts, "Create it:", (_create_topic(topic),), fixable=True)
+            yield Finding(
+                check=CHECK,
+                severity=WARNING,
+                message=message,
+                facts=facts,
+                advice="Create it:",
+                commands=(_create_topic(topic),),
+                fixable=True,
+            )
     else:
         if settings.get(ENABLE) == "false":
             message = f"{LOST}topic {{topic}} is not enabled as a DLQ."
             command = alter_topic(topic, "--add-config", f"{ENABLE}=true")
-            yield Finding(CHECK, WARNING, message, facts, "If it is the right topic, enable it:", (command,))
+            yield Finding(
+                check=CHECK,
+                severity=WARNING,
+                message=message,
+                facts=facts,
+                advice="If it is the right topic, enable it:",
+                commands=(command,),
+            )
         keyless = names(setup.group for setup in setups if not setup.copies_records)
         if keyless and "compact" in (settings.get(POLICY) or ""):
             message = f"{LOST}topic {{topic}} is compacted and rejects them because they have no keys."
             command = alter_topic(topic, "--add-config", f"{POLICY}=delete")
             advice = "If time-based retention is acceptable for this topic:"
-            yield Finding(CHECK, WARNING, message, facts | {"groups": keyless}, advice, (command,))
+            yield Finding(
+                check=CHECK,
+                severity=WARNING,
+                message=message,
+                facts=facts | {"groups": keyless},
+                advice=advice,
+                commands=(command,),
+            )
 
 
 def _wrong_name(
@@ -67,7 +103,14 @@ def _wrong_name(
         for setup in setups
     )  # fmt: skip
     commands = (_create_topic(better_name), *changes)
-    return Finding(CHECK, WARNING, LOST + reason, facts | {"prefix": Name(prefix)}, "Use another topic:", commands)
+    return Finding(
+        check=CHECK,
+        severity=WARNING,
+        message=LOST + reason,
+        facts=facts | {"prefix": Name(prefix)},
+        advice="Use another topic:",
+        commands=commands,
+    )
 
 
 def _create_topic(topic: str) -> tuple[str, ...]:

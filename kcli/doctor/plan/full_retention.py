@@ -77,7 +77,8 @@ def _full_sizes(snapshot: Snapshot, sizes: Sizes, rates: Sizes) -> dict[TopicPar
 
 def _shortage(layout: ReplicaLayout, space: Mapping[int, int], sizes: Sizes) -> Finding | None:
     """The brokers that run out of space; if none does, a loss of a broker or rack that the others cannot bear."""
-    needs, topic_sizes = Counter[int](), Counter[str]()
+    needs = Counter[int]()
+    topic_sizes = Counter[str]()
     for key, replicas in layout.partitions.items():
         topic_sizes[key.topic] += sizes.get(key, 0) * len(replicas)
         for broker in replicas:

@@ -76,7 +76,14 @@ def _leaderless(partitions: list[TopicPartition], cause: LeaderlessPartition, sn
         commands = tuple((*election, "--topic", topic, "--partition", str(index)) for topic, index in partitions)
         return Finding("offline", CRITICAL, message, facts, advice, commands)
     if has_failed_disk:
-        return Finding("offline", CRITICAL, message, facts, f"{repair}. To see the log directories:", LOG_DIRS)
+        return Finding(
+            check="offline",
+            severity=CRITICAL,
+            message=message,
+            facts=facts,
+            advice=f"{repair}. To see the log directories:",
+            commands=LOG_DIRS,
+        )
     return Finding("offline", CRITICAL, message, facts, f"{repair}: no live broker has another replica.")
 
 
@@ -120,7 +127,14 @@ def under_replicated(snapshot: Snapshot) -> Iterator[Finding]:
             has_failed_disk = any(directory.error_code for directory in snapshot.directories.get(broker, ()))
             advice = "It is catching up, or its disk or network is slow. To see the replica lag:"
             advice = "One of its log directories is offline:" if has_failed_disk else advice
-            yield Finding("under-replicated", WARNING, message, facts, advice, LOG_DIRS)
+            yield Finding(
+                check="under-replicated",
+                severity=WARNING,
+                message=message,
+                facts=facts,
+                advice=advice,
+                commands=LOG_DIRS,
+            )
         else:
             is_cut_off = broker in snapshot.cut_off
             state = "cut off" if is_cut_off else "unreachable" if broker in snapshot.alive else "not alive"
@@ -164,15 +178,37 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
         elif factor == 1 and len(snapshot.alive) > 1:
             message = "The replication factor is 1, so a broker failure can lose data: {topics}."
             advice = "To preview a higher replication factor:"
-            yield Finding("replication", WARNING, message, facts, advice, _add_replicas(snapshot, topics))
+            yield Finding(
+                check="replication",
+                severity=WARNING,
+                message=message,
+                facts=facts,
+                advice=advice,
+                commands=_add_replicas(snapshot, topics),
+            )
         elif min_isr == factor > 1:
             message = "Every broker restart blocks producers, because all {factor} replicas must be in sync: {topics}."
             if factor >= SAFE_FACTOR:
                 commands = _set_min_isr(topics, factor - 1)
-                yield Finding("replication", WARNING, message, facts, None, commands, fixable=True)
+                yield Finding(
+                    check="replication",
+                    severity=WARNING,
+                    message=message,
+                    facts=facts,
+                    advice=None,
+                    commands=commands,
+                    fixable=True,
+                )
             elif _count_registered(snapshot) > factor:  # lowering min.insync.replicas to 1 would risk losing records
                 advice = "To preview a replication factor of 3:"
-                yield Finding("replication", WARNING, message, facts, advice, _add_replicas(snapshot, topics))
+                yield Finding(
+                    check="replication",
+                    severity=WARNING,
+                    message=message,
+                    facts=facts,
+                    advice=advice,
+                    commands=_add_replicas(snapshot, topics),
+                )
             else:
                 yield Finding(
                     "replication", WARNING, message, facts, "Add a third broker, then increase the replication factor."
@@ -188,7 +224,15 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
         contents = [CONTENTS.get(topic, "its records") for topic in unsafe]
         facts: dict[str, Fact] = {"topics": names(unsafe), "losses": contents}
         commands = tuple((*command, "--yes") for command in _add_replicas(snapshot, unsafe))
-        yield Finding("internal-topics", WARNING, message, facts, None, commands, fixable=True)
+        yield Finding(
+            check="internal-topics",
+            severity=WARNING,
+            message=message,
+            facts=facts,
+            advice=None,
+            commands=commands,
+            fixable=True,
+        )
     brokers = _count_registered(snapshot)
     for topic, setting in REPLICATION_OF_INTERNAL_TOPICS.items():
         factors = [int(rows[setting].value or 0) for rows in snapshot.broker_settings.values() if setting in rows]

@@ -20,7 +20,14 @@ def quotas(snapshot: Snapshot) -> Iterator[Finding]:
                 facts |= {_fact_name(kind): Name(name) for kind, name in entity if name is not None}
                 message = f"{requests} are limited to {{rate}} per second on each broker, for {_description(entity)}."
                 advice = "If that is not intended, raise {quota}. To see all quotas:"
-                yield Finding("quotas", NOTE, message, facts, advice, (("configs", "--describe", *_options(entity)),))
+                yield Finding(
+                    check="quotas",
+                    severity=NOTE,
+                    message=message,
+                    facts=facts,
+                    advice=advice,
+                    commands=(("configs", "--describe", *_options(entity)),),
+                )
 
 
 def _fact_name(kind: str) -> str:

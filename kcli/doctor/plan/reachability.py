@@ -120,7 +120,8 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
         return
     registered = {broker.id for broker in snapshot.brokers}
     with_replicas = {broker for _, partition in snapshot.partitions for broker in partition.replicas}
-    blocking, unsynced = brokers_blocking_partitions(snapshot), out_of_sync(snapshot)
+    blocking = brokers_blocking_partitions(snapshot)
+    unsynced = out_of_sync(snapshot)
     for broker in sorted((registered | with_replicas) - snapshot.alive):
         severity = CRITICAL if broker in blocking else WARNING
         facts: dict[str, Fact] = {"broker": broker}
@@ -141,7 +142,14 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
         else:
             message = "Broker {broker} is registered but down. It has no replicas."
             command = ("cluster", "unregister", "--id", str(broker))
-            yield Finding("brokers", NOTE, message, facts, "Start it, or remove it from the cluster:", (command,))
+            yield Finding(
+                check="brokers",
+                severity=NOTE,
+                message=message,
+                facts=facts,
+                advice="Start it, or remove it from the cluster:",
+                commands=(command,),
+            )
 
 
 def _dead_broker_remedy(broker: int, snapshot: Snapshot) -> tuple[str, tuple[tuple[str, ...], ...]]:
@@ -165,7 +173,14 @@ def versions(snapshot: Snapshot) -> Iterator[Finding]:
             "The Kafka version on {older broker} is older than, or different from, the version on {others broker}."
         )
         advice = "Finish the upgrade. To see the API versions of each broker:"
-        yield Finding("versions", WARNING, message, facts, advice, (("broker-api-versions",),))
+        yield Finding(
+            check="versions",
+            severity=WARNING,
+            message=message,
+            facts=facts,
+            advice=advice,
+            commands=(("broker-api-versions",),),
+        )
 
 
 def _newness(apis: tuple[tuple[int, tuple[int, int]], ...]) -> tuple[int, int]:

@@ -11,7 +11,9 @@ from kcli.doctor.plan.naming import alter_topic, names
 Values = Mapping[str, str | None]
 NO_LIMIT = 1 << 62
 OFFSETS_TOPIC = "__consumer_offsets"
-UNCLEAN, POLICY, FLUSH = "unclean.leader.election.enable", "cleanup.policy", "flush.messages"
+UNCLEAN = "unclean.leader.election.enable"
+POLICY = "cleanup.policy"
+FLUSH = "flush.messages"
 MIN_FLUSH_MESSAGES = 1000  # with fewer records between two flushes, each write waits for the disk
 DAY_MINUTES = 24 * 60
 TOLERANCE = 1.1  # by default a batch may be 12 bytes larger than a fetch
@@ -151,7 +153,14 @@ def _differences(broker_settings: Mapping[int, Mapping[str, Setting]]) -> Iterat
             advice = "Set the same value on all brokers in server.properties."
             if commands:
                 advice = "Some brokers override it with a dynamic config. To remove the overrides:"
-            yield Finding("settings", WARNING, message, {"setting": name, "values": values}, advice, commands)
+            yield Finding(
+                check="settings",
+                severity=WARNING,
+                message=message,
+                facts={"setting": name, "values": values},
+                advice=advice,
+                commands=commands,
+            )
 
 
 def _value(settings: Mapping[str, Setting], name: str) -> str | None:

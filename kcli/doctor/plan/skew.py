@@ -16,7 +16,8 @@ from kcli.reassignments.plan.balancing.skew import Overload, Skew, measure_skew
 # How much more than its share a broker may have.
 MAX_RATIO = 1.25
 # Between the highest and the lowest count, over the mean; with few partitions, ratios mean little.
-MAX_COUNT_SPREAD, MAX_COUNT_DIFFERENCE = 0.3, 10
+MAX_COUNT_SPREAD = 0.3
+MAX_COUNT_DIFFERENCE = 10
 # For each load: an excess that is not worth a reassignment, in bytes or bytes per second, and the message.
 LOADS = {
     "disk": (50_000_000, "Broker {broker} stores {load}; its fair share is {share}."),
@@ -25,7 +26,8 @@ LOADS = {
 }
 # Up to this size the planner is asked whether it can help. Above it that takes long, and it nearly always can.
 MAX_PLANNED_PARTITIONS = 500
-BALANCE_ADVICE, BALANCE = "To preview a rebalance:", ("reassign", "balance")
+BALANCE_ADVICE = "To preview a rebalance:"
+BALANCE = ("reassign", "balance")
 BALANCE_LEADERS = ("reassign", "balance", "--leaders-only", "--yes")
 
 
@@ -59,19 +61,36 @@ def _imbalances(layout: ReplicaLayout) -> Iterator[Finding]:
                 "load": ByteSize(overload.ratio * overload.share),
                 "share": ByteSize(overload.share),
             }
-            yield Finding("skew", NOTE, LOADS[overload.load][1], facts, BALANCE_ADVICE, (BALANCE,))
+            yield Finding(
+                check="skew",
+                severity=NOTE,
+                message=LOADS[overload.load][1],
+                facts=facts,
+                advice=BALANCE_ADVICE,
+                commands=(BALANCE,),
+            )
     replica_lists = layout.partitions.values()
     facts = _uneven_counts(
         layout.open_brokers, measured.replicas.count_spread, (broker for row in replica_lists for broker in row)
     )
     if facts and can_improve(lambda skew: skew.replicas.count_spread):
         message = "Too many replicas are on {brokers broker}: {most}, while other brokers have {least}."
-        yield Finding("skew", NOTE, message, facts, BALANCE_ADVICE, (BALANCE,))
+        yield Finding(
+            check="skew", severity=NOTE, message=message, facts=facts, advice=BALANCE_ADVICE, commands=(BALANCE,)
+        )
     leaders = layout.open_brokers - layout.policy.demoted
     facts = _uneven_counts(leaders, measured.leaders.count_spread, (row[0] for row in replica_lists if row))
     if facts and can_improve(lambda skew: skew.leaders.count_spread, leaders_only=True):
         message = "Too many leaders are on {brokers broker}: {most}, while other brokers have {least}."
-        yield Finding("skew", NOTE, message, facts, None, (BALANCE_LEADERS,), fixable=True)
+        yield Finding(
+            check="skew",
+            severity=NOTE,
+            message=message,
+            facts=facts,
+            advice=None,
+            commands=(BALANCE_LEADERS,),
+            fixable=True,
+        )
 
 
 def _is_serious(overload: Overload) -> bool:
@@ -89,7 +108,8 @@ def _uneven_counts(brokers: Iterable[int], spread: float, holders: Iterable[int]
     """The brokers that hold more than the mean, as facts; empty if the counts are even enough."""
     held = Counter(holders)
     counts = {broker: held[broker] for broker in sorted(brokers)}
-    most, least = max(counts.values(), default=0), min(counts.values(), default=0)
+    most = max(counts.values(), default=0)
+    least = min(counts.values(), default=0)
     if spread <= MAX_COUNT_SPREAD or most - least <= MAX_COUNT_DIFFERENCE:
         return {}
     mean = sum(counts.values()) / len(counts)

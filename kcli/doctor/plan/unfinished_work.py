@@ -34,10 +34,24 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
         message = "Reassignments cannot finish because {brokers broker} is not alive: {partitions}."
         facts: dict[str, Fact] = {"brokers": brokers, "partitions": partition_names(partitions)}
         advice = "Start it. To list the reassignments, and to cancel them with their plan:"
-        yield Finding("reassignments", WARNING, message, facts, advice, (LIST, CANCEL))
+        yield Finding(
+            check="reassignments",
+            severity=WARNING,
+            message=message,
+            facts=facts,
+            advice=advice,
+            commands=(LIST, CANCEL),
+        )
     if in_progress := len(moves) - sum(map(len, blocked.values())):
         message = "A reassignment of {count partition} is in progress."
-        yield Finding("reassignments", NOTE, message, {"count": in_progress}, None, (LIST,))
+        yield Finding(
+            check="reassignments",
+            severity=NOTE,
+            message=message,
+            facts={"count": in_progress},
+            advice=None,
+            commands=(LIST,),
+        )
 
 
 def throttles(snapshot: Snapshot) -> Iterator[Finding]:
@@ -61,7 +75,14 @@ def throttles(snapshot: Snapshot) -> Iterator[Finding]:
 def _throttles(start: str, throttled: LeftoverThrottles, advice: str | None, command: tuple[str, ...]) -> Finding:
     places = ["{brokers broker}"] * bool(throttled.brokers) + ["{topics topic}"] * bool(throttled.topics)
     facts: dict[str, Fact] = {"brokers": throttled.brokers, "topics": names(throttled.topics)}
-    return Finding("throttles", WARNING, f"{start}on {' and '.join(places)}.", facts, advice, (command,))
+    return Finding(
+        check="throttles",
+        severity=WARNING,
+        message=f"{start}on {' and '.join(places)}.",
+        facts=facts,
+        advice=advice,
+        commands=(command,),
+    )
 
 
 def transactions(snapshot: Snapshot) -> Iterator[Finding]:
@@ -81,7 +102,15 @@ def transactions(snapshot: Snapshot) -> Iterator[Finding]:
             )
             for transaction in hanging
         )
-        yield Finding("transactions", CRITICAL, message, facts, None, commands, fixable=True)
+        yield Finding(
+            check="transactions",
+            severity=CRITICAL,
+            message=message,
+            facts=facts,
+            advice=None,
+            commands=commands,
+            fixable=True,
+        )
     for transaction in snapshot.blocking_transactions:
         if transaction.quiet_ms >= IDLE_MS:
             yield _open_transaction(transaction, is_idle=True)
@@ -110,4 +139,6 @@ def _open_transaction(transaction: BlockingTransaction, *, is_idle: bool) -> Fin
         return Finding("transactions", NOTE, message, facts, f"Its producer is still active. {end}")
     advice = f"Its producer has been idle for {{quiet}}. {end} To abort it now and discard its records:"
     command = ("transactions", "forceTerminateTransaction", "--transactionalId", transaction.id)
-    return Finding("transactions", WARNING, message, facts, advice, (command,))
+    return Finding(
+        check="transactions", severity=WARNING, message=message, facts=facts, advice=advice, commands=(command,)
+    )

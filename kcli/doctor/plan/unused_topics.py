@@ -23,7 +23,8 @@ def unused(snapshot: Snapshot) -> Iterator[Finding]:
             sizes = (
                 size * len(layout.partitions.get(key, ())) for key, size in layout.sizes.items() if key.topic in old
             )
-            message, facts = f"{message} Their replicas use {{size}}.", {**facts, "size": ByteSize(sum(sizes))}
+            message = f"{message} Their replicas use {{size}}."
+            facts = {**facts, "size": ByteSize(sum(sizes))}
         advice = f"Ask their owners. {UNKNOWN_READERS} Producers can also set old timestamps."
         yield Finding("unused", NOTE, message, facts, advice)
     if emptied := [topic.name for topic in idle if topic.was_written and not topic.has_records]:

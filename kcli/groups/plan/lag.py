@@ -190,7 +190,8 @@ def _rates(
     if before is None or group not in before.committed or after.now_ms <= before.now_ms:
         return None, None, False
     passed_ms = after.now_ms - before.now_ms
-    earlier, later = before.committed[group], after.committed[group]
+    earlier = before.committed[group]
+    later = after.committed[group]
     written = [after.ends[key] - before.ends[key] for key in later if key in after.ends and key in before.ends]
     read = [later[key].offset - earlier[key].offset for key in later if key in earlier]
     rate_in = sum(written) * 1000 / passed_ms if written else None

@@ -13,7 +13,8 @@ from kcli.client.model.groups import OffsetReset
 from kcli.errors import Failure
 from kcli.topics.plan.selection import LEGAL
 
-MAX_BYTES, MAX_ROWS = 256 * 1024 * 1024, 1_000_000
+MAX_BYTES = 256 * 1024 * 1024
+MAX_ROWS = 1_000_000
 MAX_UNQUOTED = 24  # characters: a longer field is quoted, as in Kafka's tool
 COLUMNS = {3: "topic,partition,offset", 4: "group,topic,partition,offset"}
 HEADINGS = frozenset({"offset", "new-offset"})

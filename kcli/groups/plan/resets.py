@@ -70,7 +70,8 @@ def limit_to_log(plan: Plan, starts: Plan, ends: Plan) -> tuple[Plan, dict[Topic
     limited: Plan = {}
     messages = {}
     for partition, offset in plan.items():
-        start, end = starts[partition], ends[partition]
+        start = starts[partition]
+        end = ends[partition]
         limited[partition] = min(max(offset, start), end)
         if limited[partition] != offset:
             comparison = "higher than latest" if offset > end else "lower than earliest"

@@ -22,12 +22,19 @@ NEIGHBOURS = 10
 LOOKAHEAD = 100
 # What this share of the neighbours has is usual.
 USUAL_SHARE = 0.8
-LARGE_FACTOR, MIN_LARGE_BYTES = 10, 1024
+LARGE_FACTOR = 10
+MIN_LARGE_BYTES = 1024
 
 # The forms of keys and values that name no schema.
-NULL, JSON, OTHER = "null", "json", "other"
+NULL = "null"
+JSON = "json"
+OTHER = "other"
 # How a record differs.
-NO_SCHEMA, OTHER_SCHEMA, NOT_JSON, MISSING, SIZE = "no-schema", "other-schema", "not-json", "missing", "size"
+NO_SCHEMA = "no-schema"
+OTHER_SCHEMA = "other-schema"
+NOT_JSON = "not-json"
+MISSING = "missing"
+SIZE = "size"
 
 
 class SchemaId(NamedTuple):
@@ -219,7 +226,9 @@ def diagnose(place: Standstill, log: Surroundings, now_ms: int) -> StuckPartitio
 
 def differences(records: Sequence[RecordOutline], index: int) -> Iterator[Difference]:
     """How one of these records differs from those around it, the most telling difference first."""
-    record, before, after = records[index], records[max(0, index - NEIGHBOURS) : index], records[index + 1 :]
+    record = records[index]
+    before = records[max(0, index - NEIGHBOURS) : index]
+    after = records[index + 1 :]
     neighbours = [*before, *after[:NEIGHBOURS]]
     if not neighbours:
         return

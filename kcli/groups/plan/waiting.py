@@ -38,7 +38,14 @@ def state_of(group: Group | StreamsGroup) -> GroupState:
     client_ids = tuple(sorted(member.client_id for member in group.members))
     is_assigned = group.epoch == group.target_epoch and all(member.epoch == group.epoch for member in group.members)
     if isinstance(group, StreamsGroup):
-        return GroupState(group.state, client_ids, group.read, is_assigned, False, group.read - group.sources)
+        return GroupState(
+            state=group.state,
+            client_ids=client_ids,
+            topics=group.read,
+            is_assigned=is_assigned,
+            is_share_group=False,
+            repartition_topics=group.read - group.sources,
+        )
     owned_partitions = frozenset(partition for member in group.members for partition in member.assignment)
     is_share_group = group.type == SHARE_TYPE
     if is_share_group:

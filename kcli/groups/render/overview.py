@@ -9,7 +9,9 @@ from kcli.text.tables import labelled_lines, table_lines, table_text
 from kcli.text.units import count_of
 
 NO_GROUPS = "There are no groups.\n"
-NO_LEADER, UNASSIGNED, BEYOND_END = "no leader", "unassigned", "beyond the end"
+NO_LEADER = "no leader"
+UNASSIGNED = "unassigned"
+BEYOND_END = "beyond the end"
 ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END)
 MISSING = "-"
 

@@ -151,7 +151,8 @@ def entry_summary(change: ChangeEntry) -> str:
 
 
 def _recorded_offsets(change: ChangeEntry) -> str:
-    former, new = parse_offset_rows(change.former), parse_offset_rows(change.new or ())
+    former = parse_offset_rows(change.former)
+    new = parse_offset_rows(change.new or ())
     return few_of(
         [_recorded(key, rows[key], new.get(group, {})) for group, rows in former.items() for key in sorted(rows)]
     )

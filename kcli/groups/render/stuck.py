@@ -10,7 +10,8 @@ from kcli.text.wrapping import wrap_command, wrap_sentence
 
 Words = tuple[str, ...]
 MAX_SHOWN = 3  # partitions of a group
-ASIDE_SUFFIX, MAX_TOPIC_LENGTH = "-skipped", 249
+ASIDE_SUFFIX = "-skipped"
+MAX_TOPIC_LENGTH = 249
 
 
 def message(stuck: StuckPartition, group: str, partition: str, lag: str) -> str:
@@ -57,7 +58,8 @@ def _difference(difference: Difference, record: str) -> str:
 
 def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
     """What to do, and the commands for it, without the options that name the cluster."""
-    place, (topic, index) = stuck.place, stuck.place.partition
+    place = stuck.place
+    (topic, index) = stuck.place.partition
     partition = ("--topic", topic, "--partition", str(index))
     if stuck.is_blocked:
         return "To see its producer:", (("transactions", "describe-producers", *partition),)
@@ -108,7 +110,8 @@ def data(
     stuck: StuckPartition, cluster_options: Sequence[str], format_count: Callable[[int], str] = str
 ) -> dict[str, object]:
     """For --output json, under schemas/output/lag.schema.json, and for the page."""
-    (topic, index), (advice, commands) = stuck.place.partition, remedy(stuck)
+    (topic, index) = stuck.place.partition
+    (advice, commands) = remedy(stuck)
     return {
         "group": stuck.place.group,
         "topic": topic,

@@ -93,7 +93,8 @@ class Acls(Kind):
 
 def _why_useless(acl: Acl) -> str | None:
     """Why an ACL can never match a request. Brokers store such ACLs, so an export may have them."""
-    (resource_type, name, _), host = acl.pattern, acl.entry.host
+    (resource_type, name, _) = acl.pattern
+    host = acl.entry.host
     if acl.entry.operation not in ("ALL", *OPERATIONS[resource_type]):
         return f"a {resource_type} has no operation {acl.entry.operation}"
     if resource_type == "TOPIC" and name != EVERY and not re.fullmatch(r"[a-zA-Z0-9._-]+", name):

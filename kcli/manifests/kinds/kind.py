@@ -141,7 +141,8 @@ class Kind(ABC):
         """All resources of this kind in a manifest, whose top-level entries are `document`."""
         resources = {}
         for key, node in reader.mapping(document.get(self.section), (self.section,)).items():
-            name, path = self.name_of(key), (self.section, key)
+            name = self.name_of(key)
+            path = (self.section, key)
             if not key or len(key.encode(errors="replace")) > MAX_NAME_BYTES:
                 reader.report(node, (self.section,), f"a name must be between 1 and {MAX_NAME_BYTES} bytes long")
             elif problem := self.name_problem(name) or self._scope_problem(scope, name):

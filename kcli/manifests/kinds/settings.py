@@ -88,7 +88,8 @@ class SettingsKind(Kind):
         return settings
 
     def _own_settings(self, query: Query, name: str, settings: Iterable[Setting]) -> dict[str, str]:
-        source, types = self.own_source(name), query.catalog.types[self.section]
+        source = self.own_source(name)
+        types = query.catalog.types[self.section]
         own = dict[str, str]()
         for setting in settings:
             if setting.source != source or setting.name in THROTTLES:

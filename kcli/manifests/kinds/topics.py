@@ -168,7 +168,8 @@ class Topics(SettingsKind):
 
     def send(self, admin: Admin, batch: Batch) -> Refusals:
         """Changes of replicas do not come here: they take a whole reassignment, which `replicas.py` carries out."""
-        changes, validate_only = batch.changes, batch.validate_only
+        changes = batch.changes
+        validate_only = batch.validate_only
         if batch.step == Step.CREATE_TOPICS:
             return refusals_of(changes, admin.create_topics([*map(_new_topic, changes)], validate_only=validate_only))
         if batch.step == Step.ADD_PARTITIONS:

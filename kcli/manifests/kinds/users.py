@@ -34,7 +34,8 @@ class Users(Kind):
                 continue
             is_long = isinstance(child.value, Mapping)
             parts = reader.known_entries(child, here, ("password", "iterations")) if is_long else {"password": child}
-            password, count = parts.get("password"), parts.get("iterations")
+            password = parts.get("password")
+            count = parts.get("iterations")
             if password is None or not isinstance(password.value, str):
                 reader.report(child, here, 'expected a password reference: "${NAME}" or "@/path/to/file"')
                 continue

@@ -15,7 +15,10 @@ from kcli.manifests.model import ACLS, State
 from kcli.manifests.notation.names import QUOTED, quote, unquote
 from kcli.text.spelling import did_you_mean
 
-ALLOW, DENY, LITERAL, PREFIXED = "ALLOW", "DENY", "LITERAL", "PREFIXED"
+ALLOW = "ALLOW"
+DENY = "DENY"
+LITERAL = "LITERAL"
+PREFIXED = "PREFIXED"
 USUAL_OPERATION = {"GROUP": "READ", "TRANSACTIONAL_ID": "WRITE"}
 ALL_OPERATIONS = tuple(dict.fromkeys(["ALL", *(name for names in OPERATIONS.values() for name in names)]))
 WORD = re.compile(rf'{QUOTED}\*?(?!\S)|[^\s"]+(?!\S)')
@@ -57,14 +60,17 @@ def parse(principal: str, sentence: str) -> list[Acl]:
 
 @lru_cache(CACHED)
 def _parse(sentence: str) -> tuple[ResourcePattern, tuple[str, ...], str, str]:
-    words, permission, host = WORD.findall(sentence), ALLOW, EVERY
+    words = WORD.findall(sentence)
+    permission = ALLOW
+    host = EVERY
     if words and words[0].upper() in (ALLOW, DENY):
         permission = words.pop(0).upper()
     if len(words) > 3 and words[-2] == "from":
         words, host = words[:-2], unquote(words[-1])
     if len(words) not in (2, 3) or WORD.sub("", sentence).strip():
         raise ValueError(f"'{sentence}' is not an ACL. {FORM}")
-    first_kind, second_kind = kind_of(words[0]), kind_of(words[1])
+    first_kind = kind_of(words[0])
+    second_kind = kind_of(words[1])
     if len(words) == 2 and first_kind in USUAL_OPERATION:
         return _pattern(first_kind, words[1]), (USUAL_OPERATION[first_kind],), host, permission
     operations = tuple(map(operation_of, re.split("[+,]", words[0])))

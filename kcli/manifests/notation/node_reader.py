@@ -21,7 +21,8 @@ class NodeReader:
     """
 
     def __init__(self, catalog: Catalog, problems: list[Problem]) -> None:
-        self.catalog, self.problems = catalog, problems
+        self.catalog = catalog
+        self.problems = problems
         self.passwords: dict[tuple[str, str], Node] = {}
         self.defaults: Values = {}
         self.rules: list[tuple[Rule, Node]] = []

@@ -64,7 +64,8 @@ class AccessChange:
 
     def __init__(self, state: State, changes: Sequence[Change]) -> None:
         before = {*acl_sentences.all_acls(state)}
-        added, removed = set[Acl](), set[Acl]()
+        added = set[Acl]()
+        removed = set[Acl]()
         for change in changes:
             section, name = change.resource
             if section == ACLS:
@@ -73,7 +74,8 @@ class AccessChange:
         for user in _users_without_passwords(state, changes):
             principal = names.USER_TYPE + user
             removed.update(acl_sentences.acls_of(principal, state.get(Resource(ACLS, principal), {})))
-        self.before, self.after = AclIndex(before), AclIndex((before | added) - removed)
+        self.before = AclIndex(before)
+        self.after = AclIndex((before | added) - removed)
         self.taken_away = AclIndex([*removed, *(acl for acl in added if acl.entry.permission == acl_sentences.DENY)])
 
     def losers(self, use: Use) -> list[str]:

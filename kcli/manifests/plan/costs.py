@@ -78,7 +78,8 @@ def of_broker_settings(change: Change) -> Cost:
     """Topics inherit their retention from the brokers."""
 
     def keeps_records(name: str) -> bool:
-        old, new = change.old[name] or "", change.new[name] or ""
+        old = change.old[name] or ""
+        new = change.new[name] or ""
         return new == UNLIMITED or (old.isdecimal() and new.isdecimal() and int(new) >= int(old))
 
     if all(keeps_records(name) for name in change.new if name in BROKER_SOURCES):

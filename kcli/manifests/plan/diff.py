@@ -39,9 +39,11 @@ def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_pass
         resource: KINDS[resource.section].edit(desired, state.get(resource), set_passwords=set_passwords)
         for resource, desired in manifest.resources.items()
     }
-    extras, unowned = dict[Resource, Edit](), dict[Resource, Edit]()
+    extras = dict[Resource, Edit]()
+    unowned = dict[Resource, Edit]()
     for resource, current in state.items():
-        kind, desired = KINDS[resource.section], manifest.resources.get(resource)
+        kind = KINDS[resource.section]
+        desired = manifest.resources.get(resource)
         if kind.is_managed(manifest.scope, resource.name):
             extras[resource] = kind.removal(resource.name, desired, current)
         elif desired is not None:
@@ -53,12 +55,12 @@ def make_plan(manifest: Manifest, state: State, *, prune: bool = False, set_pass
     for change in changes:
         refusals += KINDS[change.resource.section].why_refused(change, set_passwords=set_passwords)
     return Plan(
-        state,
-        changes,
-        () if prune else ordered_changes(state, extras),
-        ordered_changes(state, unowned),
-        tuple(refusals),
-        tuple(_notes(manifest, state, set_passwords)),
+        seen=state,
+        changes=changes,
+        extras=() if prune else ordered_changes(state, extras),
+        unowned=ordered_changes(state, unowned),
+        refusals=tuple(refusals),
+        notes=tuple(_notes(manifest, state, set_passwords)),
     )
 
 
@@ -119,9 +121,11 @@ def still_to_do(changes: Iterable[Change], seen: State, state: State) -> tuple[l
     seen   the state that the changes were planned from
     state  that of their resources now
     """
-    remaining, conflicts = list[Change](), list[str]()
+    remaining = list[Change]()
+    conflicts = list[str]()
     for change in changes:
-        resource, current = change.resource, state.get(change.resource, {})
+        resource = change.resource
+        current = state.get(change.resource, {})
         if change.step != Step.SET_PASSWORDS and not differences({resource: change.new}, state):
             continue
         if resource.section == TOPICS and current.get(ID) != seen.get(resource, {}).get(ID):

@@ -65,7 +65,8 @@ def moved_topics(record: Record) -> list[str]:
 
 def plan_undo(record: Record, state: State) -> Plan:
     """The changes that restore former values. What others have changed since is left as it is; `notes` name it."""
-    edits, notes = dict[Resource, Edit](), list[str]()
+    edits = dict[Resource, Edit]()
+    notes = list[str]()
     for resource, fields in record.items():
         current = state.get(resource, {})
         if resource.section == TOPICS and ID in fields and fields[ID][0] != fields[ID][1]:
@@ -95,7 +96,8 @@ def _undo_existence(fields: Fields, current: Values) -> tuple[Edit, list[str]]:
 
 
 def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[Edit, list[str]]:
-    edit, reasons = dict[str, str | None](), list[str]()
+    edit = dict[str, str | None]()
+    reasons = list[str]()
     for field, (old, new) in fields.items():
         now = current.get(field)
         if resource.section == USERS and old is not None:
@@ -118,7 +120,8 @@ def without_losses(plan: Plan, entry: str, *, prune: bool) -> Plan:
     plan   with costs
     prune  whether only internal topics are kept
     """
-    staying, notes = set[tuple[Step, Resource]](), list[str]()
+    staying = set[tuple[Step, Resource]]()
+    notes = list[str]()
     for change in plan.changes:
         if change.step != Step.DELETE_TOPICS or not (cost := plan.costs[change.key]).deletes_records:
             continue

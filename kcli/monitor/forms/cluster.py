@@ -63,14 +63,16 @@ def _stop_moves(fields: Fields) -> FormCommand:
 
 
 def _feature(fields: Fields) -> FormCommand:
-    name, level = text(fields, "feature", "Choose a feature"), number(fields, "level", "Choose a level")
+    name = text(fields, "feature", "Choose a feature")
+    level = number(fields, "level", "Choose a level")
     action = "downgrade" if int(level) < int(number(fields, "current") or 0) else "upgrade"
     return previewed(("features", action, *option("--feature", f"{name}={level}")), f"Change the level of {name}?")
 
 
 def _undo(fields: Fields) -> FormCommand:
     """Without an entry: the last change."""
-    words, entry = choice(fields, "journal", UNDO_COMMANDS, "Choose the kind of change"), text(fields, "entry")
+    words = choice(fields, "journal", UNDO_COMMANDS, "Choose the kind of change")
+    entry = text(fields, "entry")
     if entry and not ENTRY.fullmatch(entry):
         raise Usage(f"'{entry}' is not an entry of the journal")
     return FormCommand((*words, entry) if entry else words)

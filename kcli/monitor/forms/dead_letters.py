@@ -6,7 +6,8 @@ from kcli.monitor.forms.command import Fields, FormCommand, Words, number, optio
 
 def letter_options(fields: Fields) -> Words:
     """The options that choose letters, for their summary and for a replay."""
-    partition, offset = number(fields, "partition"), number(fields, "offset")
+    partition = number(fields, "partition")
+    offset = number(fields, "offset")
     if bool(partition) != bool(offset):
         raise Usage("Specify both a partition and an offset to select a single record")
     return (

@@ -57,7 +57,8 @@ def _mechanism(fields: Fields) -> str:
 
 def _add_acl(fields: Fields) -> FormCommand:
     """`may` is produce or consume, which stand for all that such a client needs; or else ALLOW or DENY."""
-    principal, purpose = _principal(text(fields, "principal", "Enter a user")), fields.get("may")
+    principal = _principal(text(fields, "principal", "Enter a user"))
+    purpose = fields.get("may")
     if purpose not in ("produce", "consume"):
         words = _acl_options(fields, principal, text(fields, "name"))
         meaning = _acl_sentences(fields, principal, {_kind(fields): _operations(fields)})
@@ -74,7 +75,8 @@ def _add_acl(fields: Fields) -> FormCommand:
 
 def _acl_sentences(fields: Fields, principal: str, operations: Mapping[str, Sequence[str]]) -> Words:
     """The sentences of the ACLs that a form asks for. `operations` are by the kind of resource."""
-    permission, host = "DENY" if fields["may"] == "DENY" else "ALLOW", text(fields, "host") or EVERY
+    permission = "DENY" if fields["may"] == "DENY" else "ALLOW"
+    host = text(fields, "host") or EVERY
     match = "PREFIXED" if fields.get("prefixed") else "LITERAL"
     patterns = {kind: ResourcePattern(kind, text(fields, "name"), match) for kind in operations}
     patterns["CLUSTER"] = ResourcePattern("CLUSTER", CLUSTER, "LITERAL")
@@ -103,7 +105,8 @@ def _remove_acl(fields: Fields) -> FormCommand:
 
 def _acl_options(fields: Fields, principal: str, name: str) -> Words:
     permission = choice(fields, "may", {"ALLOW": "allow", "DENY": "deny"}, "Choose what the user may do")
-    kind, host = _kind(fields), text(fields, "host")
+    kind = _kind(fields)
+    host = text(fields, "host")
     operations = _operations(fields)
     if kind != "CLUSTER" and not name:
         raise Usage("Enter a name, or * for all")
@@ -130,7 +133,8 @@ def _principal(name: str) -> str:
 
 def access_question(fields: Fields) -> AccessQuestion:
     """The question of the form "May X do Y?". Raises Usage."""
-    principal, kind = _principal(text(fields, "principal", "Enter a user")), _kind(fields)
+    principal = _principal(text(fields, "principal", "Enter a user"))
+    kind = _kind(fields)
     operation = choice(fields, "operation", {name: name for name in OPERATIONS[kind]}, "Choose an operation")
     name = CLUSTER if kind == "CLUSTER" else text(fields, "name", "Enter a name")
     host = text(fields, "host")
@@ -156,7 +160,8 @@ def _quota(fields: Fields) -> FormCommand:
 
 
 def _create_token(fields: Fields) -> FormCommand:
-    owner, renewer = text(fields, "owner"), text(fields, "renewer")
+    owner = text(fields, "owner")
+    renewer = text(fields, "renewer")
     words = (
         *("delegation-tokens", "--create", *option("--max-life-time-period", _period(fields))),
         *option("--owner-principal", owner and _principal(owner)),

@@ -56,7 +56,8 @@ def setting_name(fields: Fields) -> str:
 
 def alter_setting(entity: Words, fields: Fields) -> FormCommand:
     """The command that sets the field `setting` to `value`, or deletes it if `reset` is set."""
-    name, words = setting_name(fields), ("configs", "--alter", *entity)
+    name = setting_name(fields)
+    words = ("configs", "--alter", *entity)
     if fields.get("reset"):
         return previewed((*words, "--delete-config", name), f"Reset {name}?", confirmed=("--yes",))
     if SECRET.search(name):  # a typed @FILE would make kcli read a file of the monitor's machine

@@ -49,7 +49,8 @@ def _delete(fields: Fields) -> FormCommand:
 
 
 def _add_partitions(fields: Fields) -> FormCommand:
-    topic, count = topic_name(fields), number(fields, "partitions", "Enter the new number of partitions")
+    topic = topic_name(fields)
+    count = number(fields, "partitions", "Enter the new number of partitions")
     words = ("topics", "--alter", *option("--topic", topic), *option("--partitions", count))
     return previewed(words, "Add the partitions? They cannot be removed again.", can_undo=False)
 
@@ -62,7 +63,8 @@ def _empty(fields: Fields) -> FormCommand:
 
 def _send(fields: Fields) -> FormCommand:
     """A key or value is sent as `text`, as `base64`, as `null`, or as JSON that is encoded with a `schema`."""
-    topic, partition = topic_name(fields), number(fields, "partition")
+    topic = topic_name(fields)
+    partition = number(fields, "partition")
     record: dict[str, JsonValue] = {"partition": int(partition)} if partition else {}
     record |= _content(fields, "key") | _content(fields, "value")
     if headers := _headers(fields):
@@ -107,7 +109,8 @@ def _producer(topic: str, record: JsonValue, schemas: Mapping[str, tuple[str, st
 
 
 def _content(fields: Fields, part: str) -> dict[str, JsonValue]:
-    content, encoding = fields.get(part, ""), fields.get(f"{part}As")
+    content = fields.get(part, "")
+    encoding = fields.get(f"{part}As")
     if encoding == "schema" and (content.strip() or part == "value"):
         return {part: _json(content, f"The {part}")}
     if encoding == "base64":

@@ -26,7 +26,10 @@ from kcli.text import shell_commands
 from kcli_protocol.records.batch import Record
 
 EVENT_INTERVAL_S = 0.25  # also without news: the caller can stop a search only between two events
-SEARCH_LIMIT_S, LIVE_LIMIT_S = 60.0, 1800.0  # so that a forgotten page does not read for ever
+# A forgotten page must not consume forever.
+SEARCH_LIMIT_S = 60.0
+LIVE_LIMIT_S = 1800.0
+
 LIVE_BYTES_PER_S = 20_000_000
 MAX_DIGITS = 18  # of a number in a cursor
 TIMEOUT = {"default.api.timeout.ms": "15000"}
@@ -51,10 +54,13 @@ class RecordSearch:
         make_row: MakeRow | None = None,
     ) -> None:
         self._connection = cluster.connection._replace(settings={**TIMEOUT, **cluster.connection.settings})
-        self._selection, self._leaderless, self._limit = selection, leaderless, 1 if single else PAGE_SIZE
+        self._selection = selection
+        self._leaderless = leaderless
+        self._limit = 1 if single else PAGE_SIZE
         self._bounds = parse_bounds(selection.since or None, selection.until or None)
         # Each counts what it cannot decode: of the records that are searched, and of those that are shown.
-        self._filter_decoder, self._row_decoder = record_decoder(self._connection), record_decoder(self._connection)
+        self._filter_decoder = record_decoder(self._connection)
+        self._row_decoder = record_decoder(self._connection)
         self._filter = record_filter(
             selection.key or None,
             texts=[selection.text],
@@ -90,14 +96,16 @@ class RecordSearch:
 
     def _partitions(self, source: RangeSource) -> tuple[list[TopicPartition], list[str]]:
         """Those to read, and the names of those without a leader."""
-        topic, partition = self._selection.topic, self._selection.partition
+        topic = self._selection.topic
+        partition = self._selection.partition
         keys = source.partitions([topic], () if partition is None else [partition])
         left_out = [str(key) for key in keys if key.partition in self._leaderless]
         return [key for key in keys if key.partition not in self._leaderless], left_out
 
     def _search(self, source: RangeSource, total: int, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         search = MatchSearch(source, ranges, self._limit, self._matching, backwards=self._selection.order == NEWEST)
-        merge, deadline_s = search.merge, time.monotonic() + SEARCH_LIMIT_S
+        merge = search.merge
+        deadline_s = time.monotonic() + SEARCH_LIMIT_S
 
         def event(records: Sequence[Row]) -> Row:
             remaining = merge.remaining()
@@ -119,7 +127,8 @@ class RecordSearch:
     def _follow(self, source: RangeSource, ranges: Sequence[OffsetRange]) -> Iterator[Row]:
         """Of more matches than a page between two events, the older ones are counted as `skipped`."""
         reader = source.read(ranges, follow=True, rate=LIVE_BYTES_PER_S)
-        deadline_s, skipped = time.monotonic() + LIVE_LIMIT_S, 0
+        deadline_s = time.monotonic() + LIVE_LIMIT_S
+        skipped = 0
         matches: deque[FoundRecord] = deque(maxlen=PAGE_SIZE)
         while True:
             records = [self._make_row(*match) for match in sorted(matches, key=lambda match: match.record.timestamp)]

@@ -5,7 +5,9 @@ from typing import NamedTuple
 from kcli.errors import Usage
 from kcli.monitor.forms.command import Fields, Words, choice, number, option, point_in_time, text, topic_name
 
-NEWEST, OLDEST, LIVE = "newest", "oldest", "live"
+NEWEST = "newest"
+OLDEST = "oldest"
+LIVE = "live"
 PAGE_SIZE = 50  # records, after which a search pauses
 
 
@@ -65,7 +67,8 @@ def record_command(topic: str, partition: int, offset: int) -> Words:
 
 def selection_of(fields: Fields) -> Selection:
     """The selection of the page's form. From an offset, records are read forwards. Raises Usage."""
-    partition, offset = number(fields, "partition"), number(fields, "offset")
+    partition = number(fields, "partition")
+    offset = number(fields, "offset")
     if "-" in partition + offset:
         raise Usage("Partitions and offsets must not be negative")
     if offset and not partition:
@@ -77,15 +80,15 @@ def selection_of(fields: Fields) -> Selection:
     if order == LIVE and (offset or text(fields, "since") or text(fields, "until")):
         raise Usage("Live shows the records that arrive from now on", "Leave the times and the offset empty.")
     return Selection(
-        topic_name(fields, "name"),
-        OLDEST if offset else order,
-        int(partition) if partition else None,
-        int(offset) if offset else None,
-        point_in_time(fields, "since"),
-        point_in_time(fields, "until"),
-        fields.get("key", ""),
-        fields.get("text", ""),
-        text(fields, "header"),
+        topic=topic_name(fields, "name"),
+        order=OLDEST if offset else order,
+        partition=int(partition) if partition else None,
+        offset=int(offset) if offset else None,
+        since=point_in_time(fields, "since"),
+        until=point_in_time(fields, "until"),
+        key=fields.get("key", ""),
+        text=fields.get("text", ""),
+        header=text(fields, "header"),
         match_case=bool(fields.get("matchCase")),
         committed=bool(fields.get("committed")),
     )

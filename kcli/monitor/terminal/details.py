@@ -13,7 +13,8 @@ from kcli.report import printable
 from kcli.text.tables import table_lines
 
 # The characters of a key and a value in the list of records.
-MAX_KEY, MAX_VALUE = 20, 400
+MAX_KEY = 20
+MAX_VALUE = 400
 
 
 def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]:
@@ -23,7 +24,8 @@ def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]
         f"{member.client_id} at {member.host}: " + (", ".join(str(key) for key in member.assignment) or "no partitions")
         for member in (described.members if described else ())
     ]
-    unlimited, shown = window._replace(lines=None), group_lag._replace(group=printable(group_lag.group))
+    unlimited = window._replace(lines=None)
+    shown = group_lag._replace(group=printable(group_lag.group))
     return [
         *text.groups_table([group_lag], unlimited).splitlines(),
         "",
@@ -39,7 +41,8 @@ def records(rows: Sequence[Row]) -> list[str]:
     table = [("TIME", "PLACE", "KEY", "VALUE")]
     for row in rows:
         lacks_schema = expects_schemas and row["value"]["text"] is not None and not row["value"]["namesSchema"]
-        key, value = printable(_text(row["key"])[:MAX_KEY])[:MAX_KEY], printable(_text(row["value"])[:MAX_VALUE])
+        key = printable(_text(row["key"])[:MAX_KEY])[:MAX_KEY]
+        value = printable(_text(row["value"])[:MAX_VALUE])
         place = f"{row['partition']}:{row['offset']}"
         table.append(
             (_local_time(row["time"], "%m-%d %H:%M:%S"), place, key, f"[no schema] {value}" if lacks_schema else value)

@@ -47,10 +47,12 @@ def brokers(state: ClusterState) -> list[str]:
 
 
 def topics(state: ClusterState, names: Sequence[str], window: Window) -> list[str]:
-    by_name, width = {topic.name: topic for topic in state.poll.topics}, max(10, window.columns - TOPIC_NUMBERS_COLUMNS)
+    by_name = {topic.name: topic for topic in state.poll.topics}
+    width = max(10, window.columns - TOPIC_NUMBERS_COLUMNS)
     rows = []
     for name in names:
-        partitions, rates = by_name[name].partitions, state.topics[name]
+        partitions = by_name[name].partitions
+        rates = state.topics[name]
         unhealthy = sum(row.leader is None or health_summary.is_out_of_sync(row) for row in partitions)
         rows.append(
             (

@@ -15,16 +15,20 @@ from kcli.reassignments.plan.copies import MAX_WRITE_SHARE, Copy, Link
 
 STEP_MS = 5_000
 # The bytes per second that are left for copying beside the writes: at the start, and at least.
-FIRST_SPARE_RATE, MIN_SPARE_RATE = 10_000_000, 1_000_000
+FIRST_SPARE_RATE = 10_000_000
+MIN_SPARE_RATE = 1_000_000
 # Writes vary, so the lowest rate is this multiple of them.
 WRITE_MARGIN = 1.2
-FAST_RISE, SLOW_RISE, FALL = 1.5, 1.1, 0.5
+FAST_RISE = 1.5
+SLOW_RISE = 1.1
+FALL = 0.5
 # The steps without a rise after a fall, in which the followers catch up.
 REST_STEPS = 3
 # Copies that use less than this share of the rate are limited by something else.
 MIN_USED_SHARE = 0.5
 # Brokers do not answer at the same moment, so a follower may seem to miss this much of what its leaders have appended.
-TOLERATED_SHARE, TOLERATED_BYTES = 0.2, 1_000_000
+TOLERATED_SHARE = 0.2
+TOLERATED_BYTES = 1_000_000
 
 
 class ReplicaSizes(NamedTuple):
@@ -78,7 +82,8 @@ class AutoThrottle(NamedTuple):
 
 def lagging_brokers(topics: Iterable[Topic], before: ReplicaSizes, after: ReplicaSizes) -> list[int]:
     """The brokers whose followers in sync have appended clearly less than their leaders."""
-    appended, missed = Counter[int](), Counter[int]()
+    appended = Counter[int]()
+    missed = Counter[int]()
     for topic in topics:
         for partition in topic.partitions:
             if partition.leader is None:

@@ -99,8 +99,10 @@ class BrokerSlots:
     """
 
     def __init__(self, moves_per_broker: int, throttle: int | None) -> None:
-        self._moves_per_broker, self._throttle = moves_per_broker, throttle
-        self._moves, self._writes = Counter[int](), Counter[Link]()
+        self._moves_per_broker = moves_per_broker
+        self._throttle = throttle
+        self._moves = Counter[int]()
+        self._writes = Counter[Link]()
         self._reserved = set[Link]()
 
     def add(self, copy: Copy) -> None:
@@ -152,12 +154,14 @@ def copy_seconds(copies: Iterable[Copy], throttle: int, moves_per_broker: int = 
 
 def _groups(link: Link, copies: Iterable[Copy], throttle: int, moves_per_broker: int) -> Iterator[list[Copy]]:
     """The copies of a link in the groups that share its throttle."""
-    group, writes = list[Copy](), 0
+    group = list[Copy]()
+    writes = 0
     for copy in copies:
         rate = copy.writes[link]
         if len(group) >= moves_per_broker or (writes and writes + rate > MAX_WRITE_SHARE * throttle):
             yield group
-            group, writes = [], 0
+            group = []
+            writes = 0
         group.append(copy)
         writes += rate
     yield group
@@ -196,7 +200,8 @@ def duration_notice(copies: Iterable[Copy], throttle: int, moves_per_broker: int
 
 def joint_throttle_warnings(copies: Sequence[Copy], throttle: int) -> list[str]:
     """The warnings of `throttle_warnings`, for copies that all run at the same time."""
-    warnings, writes = [*throttle_warnings(copies, throttle)], busiest_writes(copies)
+    warnings = [*throttle_warnings(copies, throttle)]
+    writes = busiest_writes(copies)
     if warnings or not writes or writes < throttle:
         return warnings
     return [

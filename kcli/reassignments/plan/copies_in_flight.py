@@ -33,7 +33,8 @@ class CopiesInFlight(NamedTuple):
         """The moves among `own` to cancel so that the others fit. Those that lack the most are chosen first."""
         moves = {}
         for directory in self.lacking.keys() & self.spaces.keys():
-            space, lacking = self.spaces[directory], self.lacking[directory]
+            space = self.spaces[directory]
+            lacking = self.lacking[directory]
             excess = -space.room(max_disk)
             for key in sorted(lacking, key=lambda key: (-lacking[key], key)):
                 if excess > 0 and lacking[key] and key in own:

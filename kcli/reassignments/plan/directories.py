@@ -67,7 +67,8 @@ def layout_after(layout: ReplicaLayout, order: DiskOrder) -> ReplicaLayout:
             directory_growth[directory] += size
         for directory, size in use.departures.items():
             directory_growth[directory] -= size
-        before, after = {*layout.partitions[use.target.key]}, {*use.target.replicas}
+        before = {*layout.partitions[use.target.key]}
+        after = {*use.target.replicas}
         for broker in before ^ after:
             broker_growth[broker] += layout.sizes.get(use.target.key, 0) * (1 if broker in after else -1)
 

@@ -199,9 +199,11 @@ def disk_uses(
     only_disk = {broker: disks[0].path for broker in log_dirs if len(disks := _online_disks(log_dirs, broker)) == 1}
     uses = []
     for target in targets:
-        key, paths = target.key, _paths(target)
+        key = target.key
+        paths = _paths(target)
         size = sizes.get(key, 0)
-        arrivals, departures = dict[Directory, int](), dict[Directory, int]()
+        arrivals = dict[Directory, int]()
+        departures = dict[Directory, int]()
         for broker in replicas[key]:
             path, stored_size = places.get(ReplicaKey(*key, broker), (only_disk.get(broker, ANY), size))
             if path != ANY and paths.get(broker) not in (ANY, path):
@@ -275,7 +277,8 @@ def _tight_directories(uses: Iterable[DiskUse], room: Mapping[Directory, int]) -
 
 def _harmless_moves(uses: Sequence[DiskUse], room: dict[Directory, int]) -> tuple[list[DiskUse], list[DiskUse]]:
     """Make the moves to directories that are not tight, which may relieve others. Returns them, and the rest."""
-    order, waiting = list[DiskUse](), [*uses]
+    order = list[DiskUse]()
+    waiting = [*uses]
     while True:
         tight = _tight_directories(waiting, room)
         harmless = [use for use in waiting if tight.isdisjoint(use.arrivals)]

@@ -149,7 +149,8 @@ def _best_step(disks: _Disks, topics: Collection[str] | None, max_bytes: float, 
             if is_allowed and disks.fill(source, -size) < best_peak and (destination := disks.emptiest(size)):
                 peak = max(disks.fill(source, -size), disks.fill(destination, size))
                 if peak < best_peak:
-                    best_peak, best_step = peak, DiskMove(key, disks.broker, source, destination, size)
+                    best_peak = peak
+                    best_step = DiskMove(key, disks.broker, source, destination, size)
         if best_step:
             return best_step
     return None

@@ -132,7 +132,8 @@ def is_valid_journal_entry(document: Any) -> bool:
 
 def _has_valid_limits(document: Mapping[str, Any]) -> bool:
     """Check the topics and the share of the disks to which a plan is limited."""
-    topic_ids, max_disk = document.get("topic_ids", {}), document.get("max_disk")
+    topic_ids = document.get("topic_ids", {})
+    max_disk = document.get("max_disk")
     return (
         type(topic_ids) is dict
         and all(type(topic_id) is str for topic_id in topic_ids.values())

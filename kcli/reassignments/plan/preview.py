@@ -28,7 +28,8 @@ def preview(
     throttle  bytes per second that each broker may send, and receive; None: no limit
     min_isr   min.insync.replicas of topics
     """
-    before, after = BrokerLoads(layout), BrokerLoads(layout.after(moves))
+    before = BrokerLoads(layout)
+    after = BrokerLoads(layout.after(moves))
     disks = layout.disks
     incoming = dict.fromkeys(layout.brokers, 0)
     copies = 0
@@ -53,15 +54,30 @@ def preview(
         planned = [_copy(layout, key, replicas) for key, replicas in moves.items()]
         seconds = copy_seconds(planned, throttle, moves_per_broker)
         warnings = (*warnings, *throttle_warnings(planned, throttle))
-    return MovePreview(rows, len(moves), copies, sum(incoming.values()), seconds, warnings)
+    return MovePreview(
+        brokers=rows,
+        partitions=len(moves),
+        replicas=copies,
+        size=sum(incoming.values()),
+        seconds=seconds,
+        warnings=warnings,
+    )
 
 
 def _copy(layout: ReplicaLayout, key: TopicPartition, target: Replicas) -> Copy:
     """The layout does not name leaders, so the first replica in sync is taken for the leader."""
     replicas = layout.partitions[key]
     in_sync = [broker for broker in replicas if broker in layout.isr.get(key, replicas)]
-    leader, destinations = in_sync[0] if in_sync else None, frozenset(target) - {*replicas}
-    return Copy(key, leader, destinations, len(in_sync[1:]), layout.sizes.get(key, 0), layout.rates.get(key, 0))
+    leader = in_sync[0] if in_sync else None
+    destinations = frozenset(target) - {*replicas}
+    return Copy(
+        key=key,
+        leader=leader,
+        destinations=destinations,
+        followers=len(in_sync[1:]),
+        size=layout.sizes.get(key, 0),
+        write_rate=layout.rates.get(key, 0),
+    )
 
 
 def _load(loads: BrokerLoads, broker: int) -> BrokerLoad:

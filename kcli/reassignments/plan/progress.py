@@ -68,7 +68,8 @@ class ProgressMeter:
     """Follows the copies of a plan. `bytes_to_copy` has each partition's bytes, as they are known at the start."""
 
     def __init__(self, bytes_to_copy: Mapping[TopicPartition, int]) -> None:
-        self._totals, self._lacking = dict(bytes_to_copy), dict(bytes_to_copy)
+        self._totals = dict(bytes_to_copy)
+        self._lacking = dict(bytes_to_copy)
         self._moving = dict[TopicPartition, tuple[Copy, Readings]]()
         self._new_replica_sizes = dict[tuple[str, int, int], int]()
         self._overall = Readings()
@@ -80,13 +81,15 @@ class ProgressMeter:
 
         So does a new replica whose broker no longer answers. Until it does, the rate and the time left are unknown.
         """
-        previous, self._moving = self._moving, {}
+        previous = self._moving
+        self._moving = {}
         for copy in moving:
             size = None if copy.leader is None else sizes.sizes.get(ReplicaKey(*copy.key, copy.leader))
             if size is None or not copy.receivers:
                 continue
             lacking = sum(max(0, size - self._copied_bytes(copy, broker, sizes)) for broker in copy.receivers)
-            self._totals[copy.key], self._lacking[copy.key] = size * len(copy.receivers), lacking
+            self._totals[copy.key] = size * len(copy.receivers)
+            self._lacking[copy.key] = lacking
             readings = previous[copy.key][1] if copy.key in previous else Readings()
             readings.add(Reading(sizes.time_ms, self._totals[copy.key], lacking))
             if readings.span_ms >= MIN_WINDOW_MS:
@@ -140,4 +143,12 @@ class ProgressMeter:
         if lacking and self._overall.span_ms and self._overall.gained > 0 and not is_falling_behind:
             seconds = -(-lacking * self._overall.span_ms // (1000 * self._overall.gained))
         rate = self._overall.copy_rate or None
-        return PlanProgress(self._done, len(self._totals), total - lacking, total, rate, seconds, is_falling_behind)
+        return PlanProgress(
+            partitions=self._done,
+            of_partitions=len(self._totals),
+            copied=total - lacking,
+            total=total,
+            rate=rate,
+            seconds=seconds,
+            falling_behind=is_falling_behind,
+        )

@@ -26,11 +26,14 @@ from kcli.reassignments.plan.throttle_claims import ConfigChanges, OtherThrottle
 # Brokers know of a change of the controller within this time. After it, a contradiction is somebody else's change.
 SETTLE_MS = 5_000
 # The user is told of a wait after this time; of a copy without progress after the second one.
-NOTICE_MS, STALL_NOTICE_MS = 10_000, 60_000
+NOTICE_MS = 10_000
+STALL_NOTICE_MS = 60_000
 # How long a copy may come no closer to its leader: time enough to raise the throttle. Without sizes, the whole move.
-STALL_MS, UNMEASURED_MS = 30 * 60_000, 24 * 3_600_000
+STALL_MS = 30 * 60_000
+UNMEASURED_MS = 24 * 3_600_000
 
-TOPIC_DELETED, TOPIC_REPLACED = "the topic does not exist", "the topic was deleted and created again"
+TOPIC_DELETED = "the topic does not exist"
+TOPIC_REPLACED = "the topic was deleted and created again"
 MOVE_VANISHED = "The reassignment was cancelled before it completed."
 MOVED_BY_OTHERS = "Somebody else has changed the replicas or is reassigning them."
 MOVE_HAD_ENDED = "the reassignment had already finished"
@@ -176,7 +179,8 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
 
 def missing_reason(key: TopicPartition, topic_ids: Mapping[str, str], cluster: Observation) -> str | None:
     """Why a partition of a plan does not exist any more; None if it does."""
-    topic_id, planned_id = cluster.topic_ids.get(key.topic), topic_ids.get(key.topic, ZERO_ID)
+    topic_id = cluster.topic_ids.get(key.topic)
+    planned_id = topic_ids.get(key.topic, ZERO_ID)
     if topic_id is not None and ZERO_ID not in (topic_id, planned_id) and topic_id != planned_id:
         return TOPIC_REPLACED
     if key in cluster.partitions:
@@ -266,7 +270,8 @@ class _Round:
     # -- where each partition is
 
     def _classify(self, target: TargetReplicas) -> None:
-        key, cluster = target.key, self._cluster
+        key = target.key
+        cluster = self._cluster
         if reason := missing_reason(key, self._goal.topic_ids, cluster):
             self._skipped[key] = reason
         elif key in cluster.moves:
@@ -418,8 +423,10 @@ class _Round:
 
     def _awaited_brokers(self, target: TargetReplicas) -> list[int]:
         """The brokers without which a move cannot end, and that are not alive or have lost its replica."""
-        key, controller = target.key, self._cluster.controller
-        partition, replicas = self._cluster.partitions[key], self._cluster.replicas(key)
+        key = target.key
+        controller = self._cluster.controller
+        partition = self._cluster.partitions[key]
+        replicas = self._cluster.replicas(key)
         needed = awaited_replicas(controller.release, replicas, target.replicas)
         if partition.leader not in controller.alive and needed:  # there is no replica to copy from
             needed += replicas
@@ -472,7 +479,8 @@ class _Round:
         )
 
     def _use(self, copies: Iterable[Copy]) -> ThrottleUse:
-        routes, relocating = {}, set[int]()
+        routes = {}
+        relocating = set[int]()
         for copy in copies:
             relocating |= copy.relocating
             if copy.destinations:
@@ -518,7 +526,8 @@ class _Round:
 
     def _check_brokers(self, target: TargetReplicas, copy: Copy) -> Wait | None:
         """What a move has to wait for before it begins. A move that the controller would reject fails."""
-        replicas, controller = self._cluster.replicas(target.key), self._cluster.controller
+        replicas = self._cluster.replicas(target.key)
+        controller = self._cluster.controller
         obstacle = None if replicas == target.replicas else find_obstacle(controller, replicas, target.replicas)
         if obstacle and obstacle.state != "not alive":
             self._failed[target.key] = f"The controller would reject the reassignment: {obstacle}."
@@ -533,7 +542,8 @@ class _Round:
     ) -> list[DiskUse]:
         sizes = {key: copy.size_at_end(rate, self._goal.pace.moves_per_broker) for key, copy in copies.items()}
         replicas = {target.key: self._cluster.replicas(target.key) for target in order}
-        log_dirs, spaces = self._cluster.log_dirs, self._in_flight.spaces_for_new_moves
+        log_dirs = self._cluster.log_dirs
+        spaces = self._in_flight.spaces_for_new_moves
         targets = disk_order.choose_directories(order, replicas, sizes, log_dirs, spaces, self._goal.max_disk)
         return disk_order.disk_uses(targets, replicas, sizes, log_dirs)
 
@@ -569,7 +579,8 @@ class _Round:
         """The finished partitions whose preferred leader the plan has changed, is in sync, and does not lead."""
         keys = []
         for target in self._done if self._goal.elect else ():
-            partition, preferred = self._cluster.partitions[target.key], target.replicas[0]
+            partition = self._cluster.partitions[target.key]
+            preferred = target.replicas[0]
             is_changed = self._goal.former.get(target.key, ())[:1] != (preferred,)
             is_in_sync = preferred in partition.isr and preferred in self._cluster.controller.alive
             if is_changed and is_in_sync and partition.leader != preferred:

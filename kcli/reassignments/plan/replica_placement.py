@@ -158,7 +158,8 @@ def _too_few_brokers(
 
 def set_replication_factor(layout: ReplicaLayout, topics: str, factor: int) -> Moves:
     """Change the replication factor of the topics that a regular expression matches."""
-    names, placement = _matching_topics(layout, topics), Placement(frozenset(layout.brokers), factor)
+    names = _matching_topics(layout, topics)
+    placement = Placement(frozenset(layout.brokers), factor)
     return place_replicas(layout, {key: placement for key in layout.partitions if key.topic in names})
 
 

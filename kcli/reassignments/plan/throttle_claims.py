@@ -157,7 +157,8 @@ def _new_rates(
     throttle: Throttle, keys: Iterable[ConfigKey], configs: ThrottleConfigs, others: OtherThrottles
 ) -> Iterator[int]:
     for key in keys:
-        value, claim = configs.get(key), throttle.claims.get(key)
+        value = configs.get(key)
+        claim = throttle.claims.get(key)
         if claim:
             is_new = value not in (claim.value, claim.previous, claim.borrowed)
         else:
@@ -186,7 +187,8 @@ def claim_throttles(
 ) -> tuple[Throttle, tuple[ConfigChanges, ConfigChanges]]:
     """Throttle these moves, and no longer the `idle` partitions of the plan. Returns the changes for two requests."""
     claims = dict(throttle.claims)
-    removals, changes = ConfigChanges(), ConfigChanges()
+    removals = ConfigChanges()
+    changes = ConfigChanges()
     needed = throttles.replica_lists(use.routes) if throttle.rate is not None else {}
     for key in sorted((needed.keys() | {key for key in claims if key.kind == "topic"}) & configs.keys()):
         listed = throttles.parse_list(configs[key])
@@ -261,7 +263,8 @@ def release_claims(
     changes = ConfigChanges()
     remaining = {key: claim for key, claim in claims.items() if key not in configs}
     for key in sorted(claims.keys() & configs.keys()):
-        claim, value = claims[key], configs[key]
+        claim = claims[key]
+        value = configs[key]
         if key.kind == "broker":
             is_needed = key in others.keys
             change = _release_rate(key, claim, value, others, is_needed=is_needed)

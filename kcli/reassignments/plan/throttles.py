@@ -14,9 +14,11 @@ from kcli.client.model import ConfigResource, Reassignment, Setting, SettingChan
 from kcli.client.model.moves import ConfigKey, LeftoverThrottles, TargetReplicas
 from kcli.errors import Refused
 
-LEADER_RATE, FOLLOWER_RATE = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
+LEADER_RATE = "leader.replication.throttled.rate"
+FOLLOWER_RATE = "follower.replication.throttled.rate"
 DIRECTORY_RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
-LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"
+LEADERS = "leader.replication.throttled.replicas"
+FOLLOWERS = "follower.replication.throttled.replicas"
 RATE_SETTINGS = (LEADER_RATE, FOLLOWER_RATE)
 BROKER_SETTINGS = (*RATE_SETTINGS, DIRECTORY_RATE)
 TOPIC_SETTINGS = (LEADERS, FOLLOWERS)
@@ -143,7 +145,8 @@ def throttled_brokers(settings: Mapping[ConfigResource, tuple[Setting, ...] | Re
 
 def find_leftover(settings: Mapping[ConfigResource, tuple[Setting, ...] | Refused]) -> LeftoverThrottles:
     """The brokers and topics with throttles, from their settings. An empty list of replicas is not a throttle."""
-    brokers, topics = set(), set()
+    brokers = set()
+    topics = set()
     for resource, rows in settings.items():
         if isinstance(rows, Refused):
             continue

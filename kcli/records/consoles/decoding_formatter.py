@@ -30,14 +30,17 @@ class DecodingFormatter(Formatter):
     """As long as no record names a schema, this costs next to nothing, and no registry is looked for."""
 
     def __init__(self, formatter: Formatter, decoder: RecordDecoder, schema_ids: SchemaIds | None = None) -> None:
-        self._formatter, self.decoder, self._schema_ids = formatter, decoder, schema_ids
+        self._formatter = formatter
+        self.decoder = decoder
+        self._schema_ids = schema_ids
         self._parts: Collection[str] = [part for part in formatter.parts if decoder.may_decode_part(part)]
         self._decodes_all = schema_ids is not None or any(map(decoder.has_named_format, self._parts))
         self._lacks_registry = False
         self._census = SchemaCensus()
         self._topics = TopicIdentities()
         self._first_plain_value: bytes | None = None
-        self.parts, self.prints_headers = formatter.parts, formatter.prints_headers
+        self.parts = formatter.parts
+        self.prints_headers = formatter.prints_headers
 
     def note_metadata(self, metadata: MetadataResponse) -> None:
         """The schemas end with a topic: a registry that was reset together with it gives the same ids to others."""
@@ -68,7 +71,8 @@ class DecodingFormatter(Formatter):
         return [*self.decoder.problems(), *self._census.sentences(), *hints]
 
     def _count_decoded(self, topic: str, partition: int, part: str, records: Sequence[DecodedRecord]) -> None:
-        data_of, decoded_of = attrgetter(part), attrgetter(f"decoded_{part}")
+        data_of = attrgetter(part)
+        decoded_of = attrgetter(f"decoded_{part}")
         rest = [record.original for record in records if decoded_of(record) is None]
         not_null = [record for record in rest if data_of(record) is not None]
         plain = [record for record in not_null if framing.frame_of(data_of(record), record.headers, part) is None]
@@ -101,13 +105,22 @@ class DecodingFormatter(Formatter):
     def _decoded_record(self, record: Record, topic: str) -> DecodedRecord:
         key = self.decoder.key(record.key, record.headers, topic) if KEY in self._parts else None
         value = self.decoder.value(record.value, record.headers, topic) if VALUE in self._parts else None
-        shown_key, shown_value = self._shown(KEY, record.key, key), self._shown(VALUE, record.value, value)
+        shown_key = self._shown(KEY, record.key, key)
+        shown_value = self._shown(VALUE, record.value, value)
         return DecodedRecord(
-            record.offset, record.timestamp, shown_key, shown_value, record.headers, record, key, value
+            offset=record.offset,
+            timestamp=record.timestamp,
+            key=shown_key,
+            value=shown_value,
+            headers=record.headers,
+            original=record,
+            decoded_key=key,
+            decoded_value=value,
         )
 
     def _shown(self, part: str, data: bytes | None, decoded: Decoded | None) -> bytes | None:
-        text, ids = data if decoded is None else decoded.text, self._schema_ids
+        text = data if decoded is None else decoded.text
+        ids = self._schema_ids
         if ids is None or part not in self._parts:
             return text
         schema_id = decoded and decoded.schema.get("id", decoded.schema.get("guid"))

@@ -36,7 +36,8 @@ class FormatOptions(NamedTuple):
 
 def declare(*, automatic: str, value_schema: str, key_schema: str) -> Decorator:
     """The options of `FormatOptions`. `automatic` says what happens without a format; the others are help texts."""
-    names, others = click.Choice(formats.NAMES), ", ".join(formats.NAMES[1:])
+    names = click.Choice(formats.NAMES)
+    others = ", ".join(formats.NAMES[1:])
     return together(
         click.option("--value-format", type=names, metavar="FORMAT", help=f"{others}. Default: {automatic}."),
         click.option("--value-schema", metavar="SCHEMA", shell_complete=subjects_or_files, help=value_schema),

@@ -18,7 +18,9 @@ from kcli.records.serialization import KEY, VALUE, Notation, formats
 from kcli.records.serialization.decoder import record_decoder
 from kcli.records.serialization.formats import Format
 
-PRINT_IDS, ID_SEPARATOR, PROTO_NAMES = "print.schema.ids", "schema.id.separator", "preserve.json.field.name"
+PRINT_IDS = "print.schema.ids"
+ID_SEPARATOR = "schema.id.separator"
+PROTO_NAMES = "preserve.json.field.name"
 KNOWN_PROPERTIES = (*FORMATTER_PROPERTIES, PRINT_IDS, ID_SEPARATOR, PROTO_NAMES)
 
 

@@ -13,7 +13,8 @@ from kcli.records.plan.line_splitter import LineSplitter
 from kcli.text.spelling import did_you_mean
 
 Headers = tuple[tuple[str, bytes | None], ...]
-EARLIEST, LATEST = "earliest", "latest"
+EARLIEST = "earliest"
+LATEST = "latest"
 # --offset also takes the words of kcat, rpk and kafkactl, and kcat's `s@` before a time.
 POSITION_WORDS = {"beginning": EARLIEST, "start": EARLIEST, "oldest": EARLIEST, "end": LATEST, "newest": LATEST}
 TIME_PREFIXES = ("@", "s@")
@@ -103,7 +104,8 @@ class RecordParser:
         if self.parse_key:
             before, separator, after = rest.partition(self._key_separator)
             if separator:
-                rest, key = after, self._or_null(before)
+                rest = after
+                key = self._or_null(before)
             elif not self.ignore_error:
                 message = f"No key separator found on line number {number}: '{_shown(line)}'"
                 raise Failure(message, _expected(self._key_separator, "between key and value", "key.separator"))

@@ -30,7 +30,8 @@ FIELDS = frozenset({"partition", "timestamp", "headers", *_CONTENTS})
 _FIELDS_WITHOUT_SCHEMA = (FIELDS | IGNORED) - {"key_schema", "value_schema", *_DECODED.values()}
 SKIP_ADVICE = "--skip-message-on-error skips invalid lines."
 _NO_TIMESTAMP = -1
-_MAX_INT, _MAX_LONG = (1 << 31) - 1, (1 << 63) - 1
+_MAX_INT = (1 << 31) - 1
+_MAX_LONG = (1 << 63) - 1
 _MAX_EXACT_FLOAT = 1 << 53
 CheckSchemas = Callable[[ParsedRecord, Mapping[str, Any], int], Iterable[str]]
 
@@ -48,7 +49,8 @@ class JsonRecordParser:
     ) -> None:
         self._check_schemas = check_schemas
         self.splitter = LineSplitter(None)
-        self._keeps_partitions, self._encoded = keeps_partitions, encoded
+        self._keeps_partitions = keeps_partitions
+        self._encoded = encoded
         self._has_doubted_timestamp = False
 
     def parse(self, line: bytes, number: int) -> ParsedRecord | None:

@@ -9,7 +9,8 @@ import codecs
 
 from kcli.errors import Failure, Setup
 
-LF, CRLF = "lf", "crlf"
+LF = "lf"
+CRLF = "crlf"
 ENDINGS = (LF, CRLF)
 MAX_LINE_BYTES = 1 << 30
 KEEP = "To keep all bytes unchanged: --reader-property line.ending=lf"
@@ -45,7 +46,8 @@ class LineSplitter:
     def feed(self, piece: bytes) -> list[bytes]:
         """The lines that end in this piece. Raises Failure: a line is too long, or the text cannot be decoded."""
         if self._start is not None:
-            piece, self._start = self._start + piece, None
+            piece = self._start + piece
+            self._start = None
             if len(piece) < LONGEST_MARK and any(mark.startswith(piece) for mark in MARKS):
                 self._start = piece
                 return []
@@ -59,13 +61,15 @@ class LineSplitter:
             return []
         *lines, last = piece.split(b"\n")
         lines[0] = b"".join([*self._rest, lines[0]])
-        self._rest, self._rest_size = [], 0
+        self._rest = []
+        self._rest_size = 0
         self._keep(last)
         return lines
 
     def end(self) -> list[bytes]:
         """The last line, if it has no line end."""
-        piece, self._start = self._start or b"", None
+        piece = self._start or b""
+        self._start = None
         if self._decoder:
             piece += self._decode(b"", final=True)
         self._keep(piece)
@@ -98,7 +102,8 @@ class LineSplitter:
 
     def _unify_line_ends(self, piece: bytes) -> bytes:
         """The same text with only \\n at the ends of lines."""
-        before, self._ended_with_return = self._ended_with_return, piece.endswith(b"\r")
+        before = self._ended_with_return
+        self._ended_with_return = piece.endswith(b"\r")
         if self._ending == CRLF:  # whether a \r at the end is data depends on the next piece
             piece = b"\r" * before + piece.removesuffix(b"\r")
             return piece.replace(b"\r\n", b"\n")
@@ -106,8 +111,6 @@ class LineSplitter:
             piece = piece[1:]
         piece = piece.replace(b"\r\n", b"\n")
         if not self._has_notified and b"\r" in piece[:-1]:
-            self._has_notified, self.notice = (
-                True,
-                f"A carriage return alone also ends a line, as in Kafka's tool. {KEEP}",
-            )
+            self._has_notified = True
+            self.notice = f"A carriage return alone also ends a line, as in Kafka's tool. {KEEP}"
         return piece.replace(b"\r", b"\n")

@@ -19,7 +19,9 @@ class _Window:
     """
 
     def __init__(self, first: int, end: int, size: int, later_batches: list[tuple[int, int]]) -> None:
-        self.first, self.end, self.size = first, end, size
+        self.first = first
+        self.end = end
+        self.size = size
         self.start = max(first, end - size)
         self.batches: list[tuple[int, int]] = []  # the first offset and the number of records of each
         self.later_batches = later_batches
@@ -55,7 +57,8 @@ class LastRecords:
             return True
         for batch in chunk.batches():
             if batch.head.base_offset < window.end:
-                batch.start, batch.end = max(batch.head.base_offset, window.first), min(batch.end, window.end)
+                batch.start = max(batch.head.base_offset, window.first)
+                batch.end = min(batch.end, window.end)
                 window.batches.append((batch.start, batch.count))
         return False
 
@@ -65,7 +68,8 @@ class LastRecords:
             if fetcher.position(key) < window.end:
                 continue
             batches = window.batches + window.later_batches
-            records, index = 0, len(batches)
+            records = 0
+            index = len(batches)
             while index and records < self._requested:
                 index -= 1
                 records += batches[index][1]

@@ -67,7 +67,8 @@ class MatchSearch:
 
     def _read_pieces(self, pieces: Sequence[OffsetRange]) -> Iterator[None]:
         unfinished = {piece.key: _Piece(piece, self._needed, backwards=self._backwards) for piece in pieces}
-        reader, due_s = self._source.read(pieces), time.monotonic() + PAUSE_INTERVAL_S
+        reader = self._source.read(pieces)
+        due_s = time.monotonic() + PAUSE_INTERVAL_S
         while unfinished:
             for batch in reader.poll(1000 * PAUSE_INTERVAL_S):
                 unfinished[batch.key].add(batch, self._matching(batch))
@@ -82,7 +83,9 @@ class _Piece:
     """What was read of a range. Only the `needed` matches at its near end are kept; the rest stays unread."""
 
     def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:
-        self.offsets, self._needed, self._backwards = offsets, needed, backwards
+        self.offsets = offsets
+        self._needed = needed
+        self._backwards = backwards
         self.matches: deque[FoundRecord] = deque(maxlen=needed)
         self._reached_ms: int | None = None
         self.size = 0

@@ -17,7 +17,9 @@ from kcli_protocol.special_timestamps import EARLIEST
 
 # A request for the offset after a log's last record waits at the broker, and delays later ones on its connection.
 SHORT_WAIT_MS = 2
-MIN_RESPONSE_BYTES, RESPONSES_PER_SECOND = 1 << 14, 4  # with a limited rate
+# For reading with limited throughput.
+MIN_RESPONSE_BYTES = 1 << 14
+RESPONSES_PER_SECOND = 4
 
 
 def without_waiting(settings: FetchSettings) -> FetchSettings:
@@ -49,7 +51,10 @@ class RangeReader:
         if rate is not None:
             response_bytes = max(rate // RESPONSES_PER_SECOND, MIN_RESPONSE_BYTES)
             settings = settings._replace(max_bytes=min(settings.max_bytes, response_bytes))
-        self._network, self._follow, self._rate, self._timeout_ms = network, follow, rate, settings.api_ms
+        self._network = network
+        self._follow = follow
+        self._rate = rate
+        self._timeout_ms = settings.api_ms
         self._fetcher = Fetcher(network, (settings if follow else without_waiting(settings))._replace(reset="none"))
         self._leaderless = LeaderlessPartitions(network, self._fetcher, tuple)
         self._ranges: dict[TopicPartition, OffsetRange] = {}
@@ -118,7 +123,8 @@ class RangeReader:
 
         Raises Failure: a partition cannot be read, or, unless following, nothing arrives for default.api.timeout.ms.
         """
-        network, start_ms = self._network, self._network.now_ms()
+        network = self._network
+        start_ms = self._network.now_ms()
         if start_ms < self._paused_until_ms:
             network.poll(min(timeout_ms, self._paused_until_ms - start_ms))
             return []
@@ -165,7 +171,8 @@ class RangeReader:
         key = failure.key
         if key not in self._unfinished or failure.offset < self._unfinished[key]:
             return  # the response to a request that was repeated meanwhile
-        position, first_offset = self._unfinished[key], self._fetcher.look_up_offsets({key: EARLIEST})[key].offset
+        position = self._unfinished[key]
+        first_offset = self._fetcher.look_up_offsets({key: EARLIEST})[key].offset
         if first_offset <= position:
             raise Failure(
                 f"{key} ends before offset {failure.offset}.",

@@ -25,7 +25,8 @@ from kcli.records.ranges.reader import RangeReader, without_waiting
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-SAMPLES, SAMPLE_BYTES = 3, 1 << 16  # an estimate reads this much at so many places of a range
+SAMPLES = 3  # the places of a range at which an estimate reads
+SAMPLE_BYTES = 1 << 16  # how much it reads at each
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when its offsets are needed
 
 
@@ -111,8 +112,11 @@ class RangeSource:
                 raise LogTruncated(key, ends[key].offset)
 
     def _epoch_ends(self, epochs: Mapping[TopicPartition, int]) -> dict[TopicPartition, EpochEnd]:
-        network, ends, in_flight = self.network, dict[TopicPartition, EpochEnd](), set[TopicPartition]()
-        deadline_ms, retry_ms = network.now_ms() + self._settings.api_ms, 0.0
+        network = self.network
+        ends = dict[TopicPartition, EpochEnd]()
+        in_flight = set[TopicPartition]()
+        deadline_ms = network.now_ms() + self._settings.api_ms
+        retry_ms = 0.0
         while missing := [key for key in epochs if key not in ends or ends[key].error in RETRIABLE]:
             if network.now_ms() >= deadline_ms:
                 raise Unreachable(f"Timed out waiting for the leaders of {partition_names(missing)}.")
@@ -152,9 +156,11 @@ class RangeSource:
         self, times: Mapping[TopicPartition, int], *, committed: bool | None = None
     ) -> dict[TopicPartition, int]:
         """Look up offsets by timestamp, EARLIEST or LATEST. An offset is -1 if no record is that new."""
-        network, fetcher = self.network, Fetcher(self.network, self._settings)
+        network = self.network
+        fetcher = Fetcher(self.network, self._settings)
         self._keep_metadata_of(times)
-        lookup, start_ms = fetcher.start_lookup(times, committed=committed), network.now_ms()
+        lookup = fetcher.start_lookup(times, committed=committed)
+        start_ms = network.now_ms()
         leaderless = LeaderlessPartitions(network, fetcher, lambda: lookup.missing)
         while lookup.missing:
             waited_ms = network.now_ms() - start_ms
@@ -182,7 +188,8 @@ class RangeSource:
             while not reader.is_finished:
                 batches = reader.poll()
                 for batch in batches:
-                    key, count = batch.key, batch.count
+                    key = batch.key
+                    count = batch.count
                     size = batch.head.size * count // batch.head.count
                     sample = samples[key]
                     samples[key] = sample._replace(records=sample.records + count, bytes=sample.bytes + size)
@@ -217,8 +224,10 @@ class RangeSource:
 
     def _describe(self, names: Sequence[str]) -> dict[str, TopicView]:
         """The present metadata of topics, which is kept fresh from now on. Raises UnknownTopic."""
-        network, topics = self.network, self._topics | set(names)
-        former_ms, deadline_ms = network.metadata_at, network.now_ms() + self._settings.api_ms
+        network = self.network
+        topics = self._topics | set(names)
+        former_ms = network.metadata_at
+        deadline_ms = network.now_ms() + self._settings.api_ms
         network.keep_metadata_of(topics)
         while network.metadata_at == former_ms or not all(map(self._is_described, names)):
             if network.now_ms() >= deadline_ms:
@@ -247,7 +256,8 @@ class RangeSource:
 
     def _last_records(self, ranges: Sequence[OffsetRange], count: int) -> list[OffsetRange]:
         """Shorten each range to its last records."""
-        network, last_records = self.network, LastRecords(count)
+        network = self.network
+        last_records = LastRecords(count)
         fetcher = Fetcher(network, without_waiting(self._settings)._replace(reset="earliest"))
         pending = {offset_range.key: offset_range for offset_range in ranges if offset_range.length and count}
         starts = {offset_range.key: offset_range.end for offset_range in ranges}
@@ -293,5 +303,6 @@ def _not_after(offsets: Mapping[TopicPartition, int], ends: Mapping[TopicPartiti
 
 def _part(offset_range: OffsetRange, index: int) -> OffsetRange:
     """One of SAMPLES parts of equal length."""
-    start, length = offset_range.start, offset_range.length
+    start = offset_range.start
+    length = offset_range.length
     return offset_range._replace(start=start + length * index // SAMPLES, end=start + length * (index + 1) // SAMPLES)

@@ -11,7 +11,9 @@ from kcli.errors import Failure, Unreachable
 from kcli.records.registry import subjects
 from kcli.records.registry.subjects import DEFAULT_CONTEXT
 
-AVRO, PROTOBUF, JSON = "AVRO", "PROTOBUF", "JSON"
+AVRO = "AVRO"
+PROTOBUF = "PROTOBUF"
+JSON = "JSON"
 LATEST = "latest"
 NOT_FOUND = 404
 
@@ -97,7 +99,8 @@ class RegistryRefused(Failure):
 
     def __init__(self, status: int, code: int, message: str, advice: str | None = None) -> None:
         super().__init__(message, advice)
-        self.status, self.code = status, code
+        self.status = status
+        self.code = code
 
 
 class RegistryUnreachable(Unreachable):

@@ -29,7 +29,9 @@ BUSY = frozenset({408, 429, 502, 503, 504})
 # After these, the next instance is asked, as by RestService of Confluent's client.
 INSTANCE_FAILED = BUSY | {500}
 RETRY_PAUSES_S = (0.2, 1.0)
-SUBJECT_NOT_FOUND, SCHEMA_NOT_FOUND, CONFIG_NOT_FOUND = 40401, 40403, 40408
+SUBJECT_NOT_FOUND = 40401
+SCHEMA_NOT_FOUND = 40403
+CONFIG_NOT_FOUND = 40408
 # The requests that only read: each GET, the look-up of a schema in a subject, and the check of its compatibility.
 READING = re.compile(r"GET .*|POST /subjects/[^/]+|POST /compatibility/.*")
 _LOGIN_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client properties, and the user's permissions."
@@ -51,7 +53,8 @@ class RegistryClient:
     def __init__(
         self, settings: Mapping[str, str], approve_change: Callable[[RegistryIdentity], None] = lambda identity: None
     ) -> None:
-        self._login, self._approve_change = RegistryLogin(settings), approve_change
+        self._login = RegistryLogin(settings)
+        self._approve_change = approve_change
         self.url = self._login.urls[0]  # the instance that answered last
 
     def schema_by_id(self, schema_id: int, subject: str = "") -> Schema:
@@ -227,7 +230,9 @@ class RegistryClient:
 
     def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
         """The response of the first instance that works; if none does, that of the last one that answers."""
-        login_headers, problems, response = self._login.headers(), [], None
+        login_headers = self._login.headers()
+        problems = []
+        response = None
         for url in sorted(self._login.urls, key=lambda url: url != self.url):
             headers = {"Accept": f"{MEDIA_TYPE}, application/json", "Content-Type": MEDIA_TYPE}
             request = Request(url + target, data, headers, method=method)
@@ -265,7 +270,8 @@ class RegistryClient:
             fields = json.loads(response.body)
             code, message = int(fields["error_code"]), " ".join(str(fields["message"]).split())
         except (KeyError, TypeError, ValueError, RecursionError):
-            code, message = status, ""
+            code = status
+            message = ""
         if status in (401, FORBIDDEN):
             refused = f"The schema registry at {self.url} denied access: {message or f'HTTP status {status}'}"
             return RegistryRefused(status, code, refused[:MAX_MESSAGE_CHARACTERS], _LOGIN_ADVICE)

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from kcli.records.registry.folder import FolderReader
 
 LISTENER = "schema.registry.listener"  # a setting of kcli's brokers
-LOG_DIRS, FOLDER_URL = "log.dirs", "file://"
+LOG_DIRS = "log.dirs"
+FOLDER_URL = "file://"
 LOOKUP_TIMEOUT_MS = 3_000
 ALL_ADDRESSES = ("", "0.0.0.0", "[::]")
 HOW_TO_NAME_ONE = f"Configure one with kcli context set NAME --schema-registry URL, or --command-property {URL}=URL."
@@ -35,7 +36,8 @@ def schema_source(connection: Connection) -> SchemaSource | None:
     url = connection.settings.get(URL)
     if url is None:
         brokers = _local_brokers(connection)
-        path, registry = _folder_of_clone(brokers), _local_registry(connection, brokers)
+        path = _folder_of_clone(brokers)
+        registry = _local_registry(connection, brokers)
         if path is None:
             return registry
         if registry is not None:

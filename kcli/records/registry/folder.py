@@ -14,8 +14,11 @@ from kcli.files import atomic_writes, documents
 from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, Schema, SchemaSource, SchemaVersion
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
 
-FILE, VERSION = "schemas.json", 1
-SUBJECT_NOT_FOUND, VERSION_NOT_FOUND, SCHEMA_NOT_FOUND = 40401, 40402, 40403
+FILE = "schemas.json"
+VERSION = 1
+SUBJECT_NOT_FOUND = 40401
+VERSION_NOT_FOUND = 40402
+SCHEMA_NOT_FOUND = 40403
 SchemaId = int | str  # a number, or a GUID
 
 
@@ -27,7 +30,8 @@ class SchemaFolder:
     """
 
     def __init__(self, path: str) -> None:
-        self.path, self._file = path, os.path.join(path, FILE)
+        self.path = path
+        self._file = os.path.join(path, FILE)
         self.schemas: dict[tuple[str, SchemaId], Schema] = {}
         self.versions: dict[tuple[str, int], SchemaVersion] = {}
         if os.path.exists(self._file):
@@ -153,12 +157,11 @@ class FolderReader:
     """A folder with the methods of a RegistryClient that `kcli schemas` needs to list, show and compare schemas."""
 
     def __init__(self, folder: SchemaFolder) -> None:
-        self._folder, self.url = folder, folder.path
-        self.schema_by_id, self.schema_by_guid, self.version = (
-            folder.schema_by_id,
-            folder.schema_by_guid,
-            folder.version,
-        )
+        self._folder = folder
+        self.url = folder.path
+        self.schema_by_id = folder.schema_by_id
+        self.schema_by_guid = folder.schema_by_guid
+        self.version = folder.version
 
     def subjects(self, *, deleted: bool = False) -> list[str]:
         return sorted({subject for subject, _ in self._folder.versions})

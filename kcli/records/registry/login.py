@@ -16,12 +16,15 @@ from kcli.errors import Setup
 from kcli_security import jaas, tls, token_sources
 from kcli_security.security_error import SecurityError
 
-BASIC_SOURCE, USER_INFO = "basic.auth.credentials.source", "basic.auth.user.info"
-BEARER_SOURCE, TOKEN = "bearer.auth.credentials.source", "bearer.auth.token"
+BASIC_SOURCE = "basic.auth.credentials.source"
+USER_INFO = "basic.auth.user.info"
+BEARER_SOURCE = "bearer.auth.credentials.source"
+TOKEN = "bearer.auth.token"
 ISSUER = "bearer.auth.issuer.endpoint.url"
 TIMEOUTS = ("http.connect.timeout.ms", "http.read.timeout.ms")
 DEFAULT_TIMEOUT_S = 15.0
-PROXY_HOST, PROXY_PORT = "proxy.host", "proxy.port"
+PROXY_HOST = "proxy.host"
+PROXY_PORT = "proxy.port"
 _CLOUD_HEADERS = {
     "bearer.auth.logical.cluster": "target-sr-cluster",
     "bearer.auth.identity.pool.id": "Confluent-Identity-Pool-Id",
@@ -81,7 +84,8 @@ class RegistryLogin:
         return sum(map(int, texts.values())) / 1000 or DEFAULT_TIMEOUT_S
 
     def _proxy(self) -> str | None:
-        host, port = self._settings.get(PROXY_HOST, "").strip(), self._settings.get(PROXY_PORT, "").strip()
+        host = self._settings.get(PROXY_HOST, "").strip()
+        port = self._settings.get(PROXY_PORT, "").strip()
         if not host:
             return None
         if not re.fullmatch(r"[\w.-]+|\[?[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*\]?", host):
@@ -128,7 +132,8 @@ class RegistryLogin:
                 settings = {token_sources.HANDLER: token_sources.KAFKAS, **self._oauth_settings()}
                 options = self._tls_settings
             case "SASL_OAUTHBEARER_INHERIT":
-                settings, options = {**self._client_settings, **self._oauth_settings()}, self._jaas_options()
+                settings = {**self._client_settings, **self._oauth_settings()}
+                options = self._jaas_options()
             case source:
                 advice = "Choose from STATIC_TOKEN, OAUTHBEARER, SASL_OAUTHBEARER_INHERIT."
                 raise Setup(f"{BEARER_SOURCE}={source} is not supported", advice)

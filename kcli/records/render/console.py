@@ -184,7 +184,8 @@ class Text(Formatter):
 
     def _contents(self, name: str, contents: list[bytes | None]) -> list[bytes]:
         """Keys or values as they are printed."""
-        null, decode = self._null, self._decoders[name]
+        null = self._null
+        decode = self._decoders[name]
         if decode is None:
             return [null if content is None else content for content in contents]
         return [null if content is None else decode(content) for content in contents]

@@ -18,7 +18,8 @@ class RunJournal:
     """Runs with the same `subject` share a file, which matches schemas/journal-TOOL.schema.json."""
 
     def __init__(self, tool: str, subject: Mapping[str, object]) -> None:
-        self._tool, self._subject = tool, subject
+        self._tool = tool
+        self._subject = subject
         name = hashlib.sha256(json.dumps(subject, sort_keys=True).encode()).hexdigest()[:NAME_LENGTH]
         self.path = os.path.join(user_folders.state_folder(), "journal", tool, f"{name}.json")
 

@@ -39,11 +39,13 @@ class Arrived:
         self.batches: list[tuple[int, FetchedBatch]] = []
         self.count = 0
         self.next_number: Number = start.producer_id, start.epoch, start.sequence
-        self.has_others, self.is_known = False, True
+        self.has_others = False
+        self.is_known = True
 
     def add(self, batch: FetchedBatch) -> None:
         """Count the next batch of the partition."""
-        head, (producer_id, epoch, sequence) = batch.head, self.next_number
+        head = batch.head
+        (producer_id, epoch, sequence) = self.next_number
         if head.producer_id != producer_id:
             self.has_others = True
             return

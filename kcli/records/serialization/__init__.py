@@ -10,7 +10,8 @@ from typing import Protocol
 from kcli.text.json_value import JsonValue as JsonValue
 
 Headers = Sequence[tuple[str, bytes | None]]
-KEY, VALUE = "key", "value"
+KEY = "key"
+VALUE = "value"
 # Gets what is odd about a key or value that can still be shown. The text can follow "1 value has".
 Remark = Callable[[str], None]
 INVALID_TEXT = "a string that is not valid UTF-8; its invalid bytes are shown as U+FFFD"
@@ -42,7 +43,8 @@ class InvalidValue(Exception):
 
     def __init__(self, problem: str, path: Sequence[str | int] = ()) -> None:
         super().__init__(problem)
-        self.problem, self.path = problem, tuple(path)
+        self.problem = problem
+        self.path = tuple(path)
 
     def inside(self, step: str | int) -> "InvalidValue":
         """The same error, as seen from the object or array that contains the value."""

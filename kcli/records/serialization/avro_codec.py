@@ -33,7 +33,8 @@ class AvroCodec:
 
     def __init__(self, text: str, references: Iterable[str], notation: Notation, *, is_framed: bool) -> None:
         schema = AvroSchema(text, references, notation)
-        self._root, self._is_recursive = schema.root, schema.is_recursive
+        self._root = schema.root
+        self._is_recursive = schema.is_recursive
         self._is_raw = is_framed and schema.root.name == "bytes"
         try:
             self._bare_schema = fastavro.parse_schema(schema.root.bare_schema({}))

@@ -52,7 +52,8 @@ class AvroSchema:
     _union_class = Union
 
     def __init__(self, text: str, references: Iterable[str], notation: Notation) -> None:
-        self._texts, self._notation = (*references, text), notation
+        self._texts = (*references, text)
+        self._notation = notation
         self._bytes = _BYTES_IN_BASE64 if notation.is_readable else _BYTES_AS_CHARACTERS
         self._named: dict[str, AvroType] = {}
         self._unfinished: set[str] = set()
@@ -93,7 +94,8 @@ class AvroSchema:
         raise InvalidSchema(f"the type {name} is not defined")
 
     def _named_type(self, schema: Mapping[str, Any], enclosing_namespace: str) -> AvroType:
-        name, namespace = schema["name"], schema.get("namespace", enclosing_namespace)
+        name = schema["name"]
+        namespace = schema.get("namespace", enclosing_namespace)
         full_name = name if "." in name or not namespace else f"{namespace}.{name}"
         if schema["type"] == "enum":
             symbols = [str(symbol) for symbol in schema["symbols"]]

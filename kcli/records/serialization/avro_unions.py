@@ -27,7 +27,9 @@ class Union(AvroType):
     name = "union"
 
     def __init__(self, branches: Sequence[AvroType], notation: Notation) -> None:
-        self._branches, self._notation, self._names_branches = branches, notation, not notation.is_readable
+        self._branches = branches
+        self._notation = notation
+        self._names_branches = not notation.is_readable
         self._indexes = {branch.name: index for index, branch in enumerate(branches) if branch.name != NULL}
         self._short_names: dict[str, list[int]] = {}
         for name, index in self._indexes.items():
@@ -85,7 +87,8 @@ class Union(AvroType):
 
     def _is_rival(self, other_index: int, index: int, json_type: type) -> bool:
         """Whether the schema alone leaves it open that another branch takes a printed value of this branch."""
-        branch, other = self._branches[index], self._branches[other_index]
+        branch = self._branches[index]
+        other = self._branches[other_index]
         if isinstance(branch, Record):
             return isinstance(other, Record) and other.fields.keys() == branch.fields.keys()
         is_earlier = self._order.index(other_index) < self._order.index(index)

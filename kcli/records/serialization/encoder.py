@@ -83,7 +83,8 @@ class Encoder(NamedTuple):
         the original payload is the same value for this schema, it is kept: a key stays the same key.
         """
         value = self._parse(text)
-        payload, remarks = self.codec.encode(value), list[str]()
+        payload = self.codec.encode(value)
+        remarks = list[str]()
         if payload == original:
             return self.prefix + payload
         try:

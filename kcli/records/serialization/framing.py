@@ -14,8 +14,10 @@ from kcli.records.serialization import KEY, VALUE, Headers, Undecodable
 
 HEADERS = {KEY: "__key_schema_id", VALUE: "__value_schema_id"}
 HEADER_ENDING = b"_schema_id"
-ID_MAGIC, GUID_MAGIC = b"\x00", b"\x01"
-ID_PREFIX_BYTES, GUID_PREFIX_BYTES = 5, 17
+ID_MAGIC = b"\x00"
+GUID_MAGIC = b"\x01"
+ID_PREFIX_BYTES = 5
+GUID_PREFIX_BYTES = 17
 MAX_MESSAGE_DEPTH = 100
 _MAX_VARINT_BYTES = 10
 
@@ -109,7 +111,8 @@ def varint(number: int) -> bytes:
 
 
 def unsigned_varint(number: int) -> bytes:
-    remaining, encoded = number, bytearray()
+    remaining = number
+    encoded = bytearray()
     while remaining >= 0x80:
         encoded.append(remaining & 0x7F | 0x80)
         remaining >>= 7

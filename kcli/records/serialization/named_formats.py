@@ -86,7 +86,8 @@ def _protobuf_reader(messages: "ProtobufSchema", message_type: str | None, part:
         indexes, payload = frame.protobuf_parts()
         if message_type is not None:
             return default_codec.decode(payload, remark), {}
-        codec, id_name = messages.codec_at(indexes), "id" if isinstance(frame.schema_id, int) else "guid"
+        codec = messages.codec_at(indexes)
+        id_name = "id" if isinstance(frame.schema_id, int) else "guid"
         return codec.decode(payload, remark), {"type": PROTOBUF, id_name: frame.schema_id, "message": codec.name}
 
     return read

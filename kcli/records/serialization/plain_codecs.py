@@ -34,7 +34,9 @@ class NumberCodec:
     def __init__(
         self, layout: str, to_json: Callable[[float], JsonValue], from_json: Callable[[JsonValue], float]
     ) -> None:
-        self._layout, self._to_json, self._from_json = struct.Struct(layout), to_json, from_json
+        self._layout = struct.Struct(layout)
+        self._to_json = to_json
+        self._from_json = from_json
 
     def decode(self, payload: bytes, remark: Remark = ignore_remark) -> JsonValue:
         if len(payload) != self._layout.size:

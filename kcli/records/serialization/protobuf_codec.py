@@ -29,7 +29,8 @@ class ProtobufCodec:
     """The codec for messages of one type, whose full name is `name`."""
 
     def __init__(self, descriptor: Descriptor, notation: Notation) -> None:
-        self.name, self._descriptor = descriptor.full_name, descriptor
+        self.name = descriptor.full_name
+        self._descriptor = descriptor
         self._to_json = protobuf_json.converter(descriptor, notation)
         self._message_class = message_factory.GetMessageClass(descriptor)
 
@@ -69,7 +70,8 @@ class ProtobufSchema:
     """The messages of one file."""
 
     def __init__(self, compiled: CompiledProto, notation: Notation) -> None:
-        self._compiled, self._notation = compiled, notation
+        self._compiled = compiled
+        self._notation = notation
         file = _file_with_messages(compiled)
         scope = f"{file.package}." if file.package else ""
         self._names = dict(_indexed(scope, file.message_type, compiled.implied_entries))

@@ -51,7 +51,8 @@ def _main_file(files: Sequence[FileDescriptorProto], message_type: str | None) -
     imported = {name for file in files for name in file.dependency}
     roots = [file for file in files if file.name not in imported and file.message_type]
     if message_type is None:
-        candidates, problem = roots, "it has several files, so specify a message type with --value-type or --key-type"
+        candidates = roots
+        problem = "it has several files, so specify a message type with --value-type or --key-type"
     else:
         messages = [(name, file) for file in files for name, _ in proto_compiler.messages_of(file)]
         exact = [file for name, file in messages if name == message_type.lstrip(".")]
@@ -65,7 +66,8 @@ def _main_file(files: Sequence[FileDescriptorProto], message_type: str | None) -
 
 def _available_imports(text: str, path: Path) -> dict[str, str]:
     """The texts of the files that a schema imports, also through others, as far as they exist."""
-    texts, missing = dict[str, str](), _IMPORT.findall(text)
+    texts = dict[str, str]()
+    missing = _IMPORT.findall(text)
     while missing:
         name = missing.pop()
         candidates = (folder / name for folder in path.parents[: proto_compiler.MAX_PARENT_FOLDERS])

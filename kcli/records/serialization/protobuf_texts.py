@@ -8,14 +8,16 @@ from google.protobuf.message import DecodeError
 
 from kcli.records.serialization import Undecodable, framing
 
-_VARINT, _WITH_LENGTH = 0, 2
+_VARINT = 0
+_WITH_LENGTH = 2
 # By wire type; the start and the end of a group have no content.
 _FIXED_SIZES = {1: 8, 3: 0, 4: 0, 5: 4}
 
 
 def with_valid_texts(descriptor: Descriptor, payload: bytes) -> bytes:
     """The same message with U+FFFD for the invalid bytes in its strings. Raises DecodeError."""
-    pieces, position = [], 0
+    pieces = []
+    position = 0
     while position < len(payload):
         tag, content_start = _read_varint(payload, position)
         field_number, wire_type = divmod(tag, 8)

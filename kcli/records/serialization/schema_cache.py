@@ -50,7 +50,10 @@ class SchemaCache:
         on_outage: Callable[[Failure], None],
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._find_source, self._notation, self._on_outage, self._clock = find_source, notation, on_outage, clock
+        self._find_source = find_source
+        self._notation = notation
+        self._on_outage = on_outage
+        self._clock = clock
         self._lock = threading.Lock()
         # Each context of a registry has ids of its own, and the subject decides which context a record means.
         self._schemas: dict[tuple[str, str, SchemaId], Unframe] = {}
@@ -78,11 +81,14 @@ class SchemaCache:
     def forget(self) -> None:
         """Fetch each schema again when it is next needed."""
         with self._lock:
-            self._schemas, self._compiled, self._unusable = {}, {}, {}
+            self._schemas = {}
+            self._compiled = {}
+            self._unusable = {}
 
     def _load(self, topic: str, part: str, schema_id: SchemaId) -> Unframe:
         if self._clock() >= self._retry_at_s:
-            self._unusable, self._outage = {}, None
+            self._unusable = {}
+            self._outage = None
             self._retry_at_s = self._clock() + RETRY_AFTER_S
         unusable = self._unusable.setdefault((topic, part), {})
         if self._outage is not None:
@@ -114,9 +120,11 @@ class SchemaCache:
         source = self.source
         assert source is not None
         if isinstance(schema_id, str):
-            id_name, schema = "guid", source.schema_by_guid(schema_id, subject)
+            id_name = "guid"
+            schema = source.schema_by_guid(schema_id, subject)
         else:
-            id_name, schema = "id", source.schema_by_id(schema_id, subject)
+            id_name = "id"
+            schema = source.schema_by_id(schema_id, subject)
         if (schema_id, schema) in self._compiled:
             return self._compiled[schema_id, schema]
         try:
@@ -148,7 +156,8 @@ class _ProtobufReadings:
     """The messages of one schema, by their indexes."""
 
     def __init__(self, schema: "ProtobufSchema", facts: SchemaFacts) -> None:
-        self._schema, self._facts = schema, facts
+        self._schema = schema
+        self._facts = facts
         self._readings: dict[tuple[int, ...], Reading] = {}
 
     def unframe(self, frame: Frame) -> tuple[Reading, bytes]:

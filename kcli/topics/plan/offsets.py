@@ -93,7 +93,8 @@ def record_deletions(
     """What deleting the records before `offsets` would do to partitions with these starts and ends."""
     deletions = []
     for partition, offset in offsets.items():
-        start, end = starts[partition], ends[partition]
+        start = starts[partition]
+        end = ends[partition]
         deletions.append(RecordDeletion(partition, start, max(start, end if offset == HIGH_WATERMARK else offset), end))
     return tuple(deletions)
 
@@ -115,5 +116,6 @@ def _parse_rule(text: str, exclude_internal: bool) -> PartitionFilter:
     matches = topic_matcher(topic or ".*", exclude_internal=exclude_internal)
     if single:
         return lambda name, index: index == int(single) and matches(name)
-    first, end = int(low or 0), int(high) if high else None
+    first = int(low or 0)
+    end = int(high) if high else None
     return lambda name, index: index >= first and (end is None or index < end) and matches(name)

@@ -24,8 +24,10 @@ from kcli.topics.plan.internal_topics import is_internal
 MAX_REPLICATION_FACTOR = 32767
 MIN_ISR = "min.insync.replicas"
 
-UNDER_REPLICATED, UNAVAILABLE = "under-replicated-partitions", "unavailable-partitions"
-UNDER_MIN_ISR, AT_MIN_ISR = "under-min-isr-partitions", "at-min-isr-partitions"
+UNDER_REPLICATED = "under-replicated-partitions"
+UNAVAILABLE = "unavailable-partitions"
+UNDER_MIN_ISR = "under-min-isr-partitions"
+AT_MIN_ISR = "at-min-isr-partitions"
 CONDITIONS = (UNDER_REPLICATED, UNDER_MIN_ISR, AT_MIN_ISR, UNAVAILABLE)
 
 LEGAL = re.compile(r"[A-Za-z0-9._-]+")

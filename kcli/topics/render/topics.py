@@ -8,7 +8,8 @@ from kcli.text.units import count_of, format_duration, format_size
 
 # A setting with more digits is Java's largest number, which means that there is no limit.
 MAX_DIGITS = 18
-MAX_NAMED, MAX_LISTED = 10, 50  # topics that a line names, and that a question lists
+MAX_NAMED = 10  # topics in one line
+MAX_LISTED = 50  # topics in a prompt
 
 
 def names(topics: Sequence[TopicListing]) -> str:

@@ -136,12 +136,15 @@ def _check_attributes(head: Header, zstd: bool) -> None:
 
 def _check_times(head: Header, oldest: int, newest: int) -> None:
     """Check the timestamps in the header: the first and the largest one."""
-    first, latest = head.base_timestamp, head.max_timestamp
-    early, late = first < oldest and first != NO_TIMESTAMP, latest > newest and latest != NO_TIMESTAMP
+    first = head.base_timestamp
+    latest = head.max_timestamp
+    early = first < oldest and first != NO_TIMESTAMP
+    late = latest > newest and latest != NO_TIMESTAMP
     if not (early or late):
         return
     if first == latest:
-        wrong, timestamp = range(min(head.count, MAX_RECORD_ERRORS)), first
+        wrong = range(min(head.count, MAX_RECORD_ERRORS))
+        timestamp = first
     else:  # the header does not say which record has the largest timestamp; it is usually the last one
         wrong, timestamp = (range(1), first) if early else (range(head.count - 1, head.count), latest)
     code, text = Rule.IN_TIME.value

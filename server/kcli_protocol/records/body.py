@@ -52,8 +52,10 @@ def records(data: bytes, head: Header) -> Iterator[Record]:
     """Yield the records in `data`, which must be exactly `head.count`. Raises Rejected(CORRUPT_MESSAGE)."""
     if head.count < 0:
         raise _corrupt(f"the count is {head.count}")
-    at, total = 0, len(data)
-    base_offset, base_timestamp = head.base_offset, head.base_timestamp
+    at = 0
+    total = len(data)
+    base_offset = head.base_offset
+    base_timestamp = head.base_timestamp
     append_time = head.max_timestamp if head.attributes & APPEND_TIME else None
     for _ in range(head.count):
         try:

@@ -22,7 +22,11 @@ _LZ4_BLOCK = 64 << 10
 _LZ4_STORED = 1 << 31
 _LZ4_END = bytes(4)
 _LZ4_MIN_HC_LEVEL = 3  # below it, the library may use the fast compressor
-_GZIP_LEVEL, _LZ4_LEVEL, _ZSTD_LEVEL = 6, 9, 3  # Kafka's defaults; its gzip level -1 means zlib's 6
+# Kafka's defaults. Its gzip level -1 means zlib's 6.
+_GZIP_LEVEL = 6
+_LZ4_LEVEL = 9
+_ZSTD_LEVEL = 3
+
 _int = struct.Struct(">i")
 _word = struct.Struct("<I")
 
@@ -30,7 +34,8 @@ _word = struct.Struct("<I")
 # Buffers to decompress into, as copying the result costs less than allocating new memory. A thread takes a buffer out
 # of the list while it uses it.
 _rooms: list[bytearray] = []
-_FIRST_ROOM, _KEPT_ROOM = 1 << 18, 16 << 20
+_FIRST_ROOM = 1 << 18
+_KEPT_ROOM = 16 << 20
 
 
 class CorruptData(Rejected):
@@ -38,7 +43,8 @@ class CorruptData(Rejected):
 
     def __init__(self, why: str) -> None:
         super().__init__(ErrorCode.CORRUPT_MESSAGE, f"The record batch is corrupt: {why}.")
-        self.args, self.why = (why,), why  # so that it can be pickled
+        self.args = (why,)  # so that it can be pickled
+        self.why = why
 
 
 class TooLarge(Rejected):
@@ -99,7 +105,8 @@ def compress(codec: int, data: Buffer, level: int | None = None) -> bytes:
 
 
 def _snappy(library: Any, data: Buffer) -> bytes:
-    view, out = memoryview(data), bytearray(_XERIAL_HEADER)
+    view = memoryview(data)
+    out = bytearray(_XERIAL_HEADER)
     for at in range(0, len(view), _XERIAL_BLOCK):
         block = bytes(library.compress_raw(view[at : at + _XERIAL_BLOCK]))
         out += _int.pack(len(block))
@@ -110,7 +117,8 @@ def _snappy(library: Any, data: Buffer) -> bytes:
 def _unsnappy(library: Any, data: bytes, limit: int) -> bytes:
     if not data.startswith(_XERIAL):
         return _unsnappy_block(library, data, limit)
-    out, at = bytearray(), len(_XERIAL_HEADER)
+    out = bytearray()
+    at = len(_XERIAL_HEADER)
     while at < len(data):
         if at + 4 > len(data):
             raise CorruptData("a snappy block's length is cut off")
@@ -142,7 +150,8 @@ def _lz4(library: Any, data: Buffer, level: int) -> bytes:
         compressor = library.Compressor(max(level, _LZ4_MIN_HC_LEVEL), content_checksum=False, block_linked=False)
         compressor.compress(bytes(data))
         return bytes(compressor.finish())
-    view, out = memoryview(data), bytearray(LZ4_HEADER)
+    view = memoryview(data)
+    out = bytearray(LZ4_HEADER)
     for at in range(0, len(view), _LZ4_BLOCK):
         plain = view[at : at + _LZ4_BLOCK]
         block = bytes(library.compress_block(plain, store_size=False))

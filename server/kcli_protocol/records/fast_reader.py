@@ -22,7 +22,10 @@ from kcli_protocol.records import body, build, compression
 from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, Record, header
 
 T = TypeVar("T")
-LIST_SIZE, LIST_BYTES = 1024, 64 * 1024  # with more, malloc returns the memory to the system, and requests it again
+# With more, malloc returns the memory to the system and requests it again.
+LIST_SIZE = 1024
+LIST_BYTES = 64 * 1024
+
 MAX_GROUP_BYTES = 16 << 20  # of the batches that `records_of_batches` decompresses together
 _pack = Struct(">qiibIhiqqqhii").pack
 _ATTRIBUTES = Header._fields.index("attributes")

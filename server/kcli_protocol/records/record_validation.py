@@ -66,7 +66,8 @@ def check_record_sizes(data: Buffer, max_bytes: int) -> None:
 def _errors(data: bytes, head: Header, keyed: bool) -> tuple[list[tuple[int, str]], int]:
     """The first errors, as (index in the batch, message), and the number of all."""
     errors: list[tuple[int, str]] = []
-    index, total = -1, 0
+    index = -1
+    total = 0
     try:
         for index, record in enumerate(body.records(data, head)):
             if record.offset != head.base_offset + index:

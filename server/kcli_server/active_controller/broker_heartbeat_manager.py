@@ -74,8 +74,12 @@ class BrokerHeartbeatManager:
         clock: Clock,
         rng: Rng,
     ) -> None:
-        self._config, self._cluster_id, self._controller = config, cluster_id, controller
-        self._network, self._clock, self._rng = network, clock, rng
+        self._config = config
+        self._cluster_id = cluster_id
+        self._controller = controller
+        self._network = network
+        self._clock = clock
+        self._rng = rng
         self._periodic_tasks = PeriodicTasks(config, controller, clock)
         self._brokers: dict[NodeId, BrokerState] = {}
         self.timed_out = 0  # brokers fenced because of missing heartbeats, since the start
@@ -123,7 +127,8 @@ class BrokerHeartbeatManager:
 
     def _fence_silent_brokers(self) -> None:
         self._schedule_fencing()
-        now_ms, session_ms = self._clock.now_ms(), self._config.number("broker.session.timeout.ms")
+        now_ms = self._clock.now_ms()
+        session_ms = self._config.number("broker.session.timeout.ms")
         for broker in self._controller.image.brokers.values():
             state = self._brokers.setdefault(broker.broker_id, BrokerState(now_ms))
             if not broker.fenced and now_ms - state.last_contact_ms >= session_ms:
@@ -202,7 +207,8 @@ class BrokerHeartbeatManager:
         broker_id = NodeId(request.broker_id)
         alive = client is not None and self._is_alive(broker_id)
 
-        static, cluster = self._config.static, self._cluster_id
+        static = self._config.static
+        cluster = self._cluster_id
         image = self._controller.image
         await self._prepare(brokers.prepare_restart(image, static, request, cluster_id=cluster, session_alive=alive))
         response = await self._controller.decide(
@@ -225,7 +231,8 @@ class BrokerHeartbeatManager:
 
     def _is_alive(self, broker_id: NodeId) -> bool:
         """Whether the registered broker may still run: it is connected, or had no time to connect yet."""
-        state, broker = self._brokers.get(broker_id), self._controller.image.brokers.get(broker_id)
+        state = self._brokers.get(broker_id)
+        broker = self._controller.image.brokers.get(broker_id)
         if state is None or broker is None or broker.fenced:
             return False
         silent_ms = self._clock.now_ms() - state.last_contact_ms
@@ -265,7 +272,9 @@ class BrokerHeartbeatManager:
     def _record_contact(self, broker_id: NodeId, client: ClientConnection | None) -> BrokerState:
         now_ms = self._clock.now_ms()
         state = self._brokers.setdefault(broker_id, BrokerState(now_ms))
-        state.last_contact_ms, state.has_contacted, state.is_local = now_ms, True, client is None
+        state.last_contact_ms = now_ms
+        state.has_contacted = True
+        state.is_local = client is None
         if client is not None and state.client is not client:
             state.client = client
             client.on_disconnect.append(lambda: self._on_connection_lost(broker_id, client))

@@ -49,7 +49,8 @@ class ActiveController:
         ignores_case  whether the file system of this node ignores the case of names
         """
         self.ignores_case = ignores_case
-        self._quorum, self._clock = quorum, clock
+        self._quorum = quorum
+        self._clock = clock
         self._max_idle_ms = max_idle_ms
         self._loop_turns = LoopTurns()
         self._lock = asyncio.Lock()  # a decision is added to the tail before the next one reads it
@@ -57,7 +58,8 @@ class ActiveController:
         self._noop_timer: asyncio.TimerHandle | None = None
         self._last: asyncio.Future[None] | None = None  # of this leadership; done when the tail is committed
         self._last_append_ms = 0
-        self.appends, self.commits = 0, DurationHistogram()  # since the start; the time until they were committed
+        self.appends = 0  # since the start
+        self.commits = DurationHistogram()  # the time until they were committed
 
     @property
     def leader_id(self) -> NodeId:
@@ -108,7 +110,8 @@ class ActiveController:
 
     async def lead(self, committed: Image, bootstrap: Sequence[Record]) -> None:
         """Become active. `bootstrap` is written first if the log has no metadata yet, and committed before anything."""
-        self._tail, self._last = committed, None
+        self._tail = committed
+        self._last = None
         if bootstrap:
             async with self._lock:
                 await self._append(bootstrap)
@@ -204,7 +207,8 @@ class ActiveController:
     async def _append(self, records: Sequence[Record]) -> None:
         """Append `records` to the tail. If the image cannot replay them, they never reach the log."""
         tail = self.image
-        delta, values = Delta(tail), list[bytes]()
+        delta = Delta(tail)
+        values = list[bytes]()
         for at in range(0, len(records), RECORDS_A_TURN):
             if at:
                 await self._loop_turns.next_turn()

@@ -35,7 +35,9 @@ Elect = Callable[[Image, StaticSettings], ControllerResult[bool]]
 
 class PeriodicTasks:
     def __init__(self, config: NodeConfig, controller: ActiveController, clock: Clock) -> None:
-        self._config, self._controller, self._clock = config, controller, clock
+        self._config = config
+        self._controller = controller
+        self._clock = clock
         self._timers: dict[Elect, asyncio.TimerHandle] = {}
         self._running: dict[Elect, asyncio.Task[None]] = {}
         self._due: set[Elect] = set()

@@ -32,13 +32,13 @@ async def create_topics(
     def decide(image: Image, part: CreateTopicsRequest) -> ControllerResult[CreateTopicsResponse]:
         nonlocal remaining_partitions
         decision = topics.create_topics(
-            image,
-            static,
-            part,
-            lambda: TopicId(rng.uuid()),
-            rng.below,
-            remaining_partitions,
-            count,
+            image=image,
+            static=static,
+            request=part,
+            new_id=lambda: TopicId(rng.uuid()),
+            random_below=rng.below,
+            max_partitions=remaining_partitions,
+            charge_quota=count,
             ignores_case=controller.ignores_case,
         )
         remaining_partitions -= sum(row.num_partitions for row in decision.response.topics if not row.error_code)

@@ -111,8 +111,10 @@ class UncleanRecovery:
 
     async def _recover(self) -> None:
         """Compare the logs of all partitions that are due, and elect leaders. Raises Rejected(NOT_CONTROLLER)."""
-        image, now_ms = self._controller.image, self._clock.now_ms()
-        self._brokers, self._next_check_ms = image.brokers, inf
+        image = self._controller.image
+        now_ms = self._clock.now_ms()
+        self._brokers = image.brokers
+        self._next_check_ms = inf
         due = await self._due(image, now_ms)
         if not due:
             return
@@ -143,7 +145,8 @@ class UncleanRecovery:
         self, choices: dict[PartitionKey, ChosenLeader]
     ) -> Iterator[Callable[[Image], ControllerResult[None]]]:
         """Some elections in each decision."""
-        static, remaining = self._config.static, iter(choices.items())
+        static = self._config.static
+        remaining = iter(choices.items())
         while piece := dict(islice(remaining, PARTITIONS_A_TURN)):
             yield partial(unclean_recovery.elect_chosen_leaders, static=static, choices=piece)
 
@@ -156,7 +159,8 @@ class UncleanRecovery:
                 await asyncio.sleep(0)
             if key not in self._lost:
                 continue
-            since, partition = self._lost[key], image.partition(*key)
+            since = self._lost[key]
+            partition = image.partition(*key)
             if partition is None or not leader_election.is_lost(partition):
                 continue  # according to uncommitted metadata
             if not unclean_recovery.is_last_leader_live(image, partition):
@@ -230,7 +234,9 @@ def _log_ends(
     key: PartitionKey, partition: Partition, replicas: Iterable[NodeId], responses: dict[NodeId, LogInfos]
 ) -> ReplicaLogEnds:
     """The log ends of one partition. A broker that does not know yet that there is no leader may still append."""
-    ends, unsupported, missing = {}, set(), False
+    ends = {}
+    unsupported = set()
+    missing = False
     for replica in replicas:
         response = responses.get(replica, {})
         row = None if response is None else response.get(key)

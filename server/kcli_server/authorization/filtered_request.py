@@ -33,7 +33,8 @@ REFUSED_FIRST = (ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT)
 
 def remove_refused_rows(access: AccessCheck, request: Any, field: str, check: RowCheck) -> FilteredRequest | None:
     """Remove the refused rows from a request; in the response, each has its own error."""
-    allowed, refused = [], dict[ErrorCode, list[Any]]()
+    allowed = []
+    refused = dict[ErrorCode, list[Any]]()
     for row in getattr(request, field) or ():
         code = check(row)
         if code is None:
@@ -42,7 +43,8 @@ def remove_refused_rows(access: AccessCheck, request: Any, field: str, check: Ro
             refused.setdefault(code, []).append(row)
     if not refused:
         return None
-    array, error_rows = "", list[Any]()
+    array = ""
+    error_rows = list[Any]()
     for code, rows in refused.items():
         message = refusal_message(code, access.api_key)
         refused_request = replace(request, **{field: rows})

@@ -23,7 +23,8 @@ from kcli_server.authorization.filtered_request import (
 TOPIC_REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 NAME_FIELDS = ("name", "topic", "topic_name")  # the field with the topic's name in rows of different requests
 FIRST_EMPTY_LIST_VERSION = 1  # of Metadata: an empty list requests no topics; before, it requested all
-ATTRIBUTES_POSITION, TRANSACTIONAL_BIT = 22, 0x10  # the low byte of the attributes in a record batch
+ATTRIBUTES_POSITION = 22  # the low byte of the attributes in a record batch
+TRANSACTIONAL_BIT = 0x10
 # Apache Kafka's audit log counts the partitions of these requests.
 PARTITION_FIELDS = {
     ApiKey.PRODUCE: "partition_data",

@@ -49,7 +49,9 @@ class ProcessQueue:
     """
 
     def __init__(self, workers: Workers, task: str) -> None:
-        self._workers, self._task, self._lock = workers, task, asyncio.Lock()
+        self._workers = workers
+        self._task = task
+        self._lock = asyncio.Lock()
 
     async def run(self, job: ProcessJob) -> Any:
         """Wait for earlier jobs, run this one, and return its last result.

@@ -139,7 +139,8 @@ class Broker:
         self.moves = self.replica_manager.moves
 
     def _make_coordinators(self, environment: BrokerEnvironment) -> None:
-        config, image = self.config, environment.image
+        config = self.config
+        image = environment.image
         matching = ProcessQueue(self.logs.workers, "match names against a regular expression")
         self.regex_matcher = RegexMatcher(matching, self.clock, lambda: self.image.topics)
         self._subscriptions = RegexSubscriptions(self.regex_matcher, self.loop_turns)
@@ -148,12 +149,12 @@ class Broker:
             environment.network, f"broker-{self.node_id}-groups", self.metadata.address_of
         )
         self.group_coordinator = group_coordinator.make_group_runtime(
-            environment,
-            self.group_settings,
-            lambda: self.settings,
-            self.partition,
-            self._migration_connections,
-            self._subscriptions.resolve,
+            environment=environment,
+            settings=self.group_settings,
+            broker_settings=lambda: self.settings,
+            find=self.partition,
+            connections=self._migration_connections,
+            resolve=self._subscriptions.resolve,
         )
         self.txn_marker_writer = TxnMarkerWriter(
             self.partition, self.group_coordinator, self.clock, config.number("request.timeout.ms")
@@ -163,34 +164,35 @@ class Broker:
             config, image, self.broker_connections, self.txn_marker_writer, self.producer_ids, self.clock
         )
         self.txn_verification = TxnVerification(
-            self.node_id,
-            image,
-            self.broker_connections,
-            self.txn_coordinator,
-            config.number("add.partitions.to.txn.retry.backoff.ms"),
-            config.number("add.partitions.to.txn.retry.backoff.max.ms"),
+            node_id=self.node_id,
+            image=image,
+            peers=self.broker_connections,
+            coordinator=self.txn_coordinator,
+            backoff_ms=config.number("add.partitions.to.txn.retry.backoff.ms"),
+            patience_ms=config.number("add.partitions.to.txn.retry.backoff.max.ms"),
         )
 
     def _make_share_groups(self, environment: BrokerEnvironment) -> None:
-        config, image = self.config, environment.image
+        config = self.config
+        image = environment.image
         self.share_coordinator = ShareCoordinator(config, image, self.clock)
         self.share_state_client = ShareStateClient(
-            self.node_id,
-            image,
-            self.share_coordinator,
-            self.broker_connections,
-            self.clock,
-            self._create_share_state_topic,
+            node_id=self.node_id,
+            image=image,
+            coordinator=self.share_coordinator,
+            connections=self.broker_connections,
+            clock=self.clock,
+            create_topic=self._create_share_state_topic,
         )
         self.share_settings = ShareGroupSettings(config, image, self.logs, self.clock)
         self.dead_letters = DeadLetterWriter(environment, self.share_settings, self.topic_creation)
         self.share_partitions = SharePartitionManager(
-            self.share_state_client,
-            self.share_settings.limits,
-            self.share_settings.first_offset,
-            self.dead_letters.write,
-            self.clock,
-            config.number("group.share.max.share.sessions"),
+            states=self.share_state_client,
+            limits=self.share_settings.limits,
+            first_offset=self.share_settings.first_offset,
+            write_dead_letters=self.dead_letters.write,
+            clock=self.clock,
+            most_sessions=config.number("group.share.max.share.sessions"),
         )
 
     @property
@@ -238,7 +240,8 @@ class Broker:
 
     def publish(self, delta: Delta, image: Image) -> None:
         """Apply the new metadata: `image`, which differs from the former one by `delta`."""
-        before, self.metadata.image = self.metadata.image, image
+        before = self.metadata.image
+        self.metadata.image = image
         if self.replica_manager.metadata_changed(before, delta, image):
             for shards in self.coordinators.values():
                 shards.topic_changed(image.topics.get(shards.topic))

@@ -30,13 +30,12 @@ def changed_partitions(
 ) -> Iterator[tuple[TopicId, int, bool, bool]]:
     """(topic id, partition, whether the replica on `node` is new, whether it is urgent) for each changed partition."""
     for topic_id, indexes in delta.partitions_changed.items():
-        topic_before, topic = before.topic_of(topic_id), image.topic_of(topic_id)
+        topic_before = before.topic_of(topic_id)
+        topic = image.topic_of(topic_id)
         assert topic is not None, "a deleted topic has no changed partitions"
         for index in sorted(indexes):
-            before_change, registration = (
-                None if topic_before is None else topic_before.partitions.get(index),
-                topic.partitions[index],
-            )
+            before_change = None if topic_before is None else topic_before.partitions.get(index)
+            registration = topic.partitions[index]
             is_new = before_change is None or node not in before_change.replicas
             # This node leads the partition, or has led it and has to stop.
             changes_leadership = registration.leader == node or (

@@ -19,6 +19,7 @@ class StagedWrites:
 
     def flush(self) -> None:
         if self.partitions:
-            partitions, self.partitions = self.partitions, {}
+            partitions = self.partitions
+            self.partitions = {}
             for partition in partitions:
                 partition.write()

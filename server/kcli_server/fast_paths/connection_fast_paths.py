@@ -20,7 +20,8 @@ from kcli_server.net.service import ServedFrames
 
 class ConnectionFastPaths:
     def __init__(self, broker: Broker) -> None:
-        self._broker, self._disabled = broker, broker.config.words("fast.paths.off")
+        self._broker = broker
+        self._disabled = broker.config.words("fast.paths.off")
         self._produce_patterns: ProduceRequestPatterns[RepeatedProduce] = ProduceRequestPatterns()
         self._fetch_pattern: FetchRequestPattern[FollowerFetch | ConsumerFetch] = FetchRequestPattern()
         self._longest_run = 0  # how many Produce requests are answered together; 0 before any may be
@@ -41,7 +42,8 @@ class ConnectionFastPaths:
         return staged, run[len(staged.batches) - 1][2] + pattern.tail
 
     def _answer_fetch(self, received: memoryview, start: int, end: int) -> ServedFrames | None:
-        match, handler = self._fetch_pattern.next(received, start, end), self._fetch_pattern.answers
+        match = self._fetch_pattern.next(received, start, end)
+        handler = self._fetch_pattern.answers
         if match is None or handler is None:
             return None
         correlation_id, epoch, offset, stop = match
@@ -82,7 +84,8 @@ class ConnectionFastPaths:
     def _fetch_handler(
         self, version: int, request: FetchRequest, *, metered: bool
     ) -> FollowerFetch | ConsumerFetch | None:
-        broker, disabled = self._broker, self._disabled
+        broker = self._broker
+        disabled = self._disabled
         handler = None if "follower-fetch" in disabled else FollowerFetch.of(broker, version, request)
         if handler is not None:
             return handler

@@ -45,10 +45,14 @@ class FetchFromLeader:
         catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
     ) -> None:
-        self._partition, self._core, self._session = partition, partition.follower, session
+        self._partition = partition
+        self._core = partition.follower
+        self._session = session
         self._requested = request.topics[0].partitions[0]  # an object of the session, whose offset is advanced here
-        self._broker_epoch, self._epoch = broker_epoch, request.replica_state.replica_epoch
-        self._catching_up, self._on_response = catching_up, on_response
+        self._broker_epoch = broker_epoch
+        self._epoch = request.replica_state.replica_epoch
+        self._catching_up = catching_up
+        self._on_response = on_response
         self._reader = FetchResponseReader(request.session_id, partition.topic_id, partition.index)
         self._template: FetchRequestTemplate | None = None
 
@@ -77,8 +81,12 @@ class FetchFromLeader:
 
     def next_request(self, response: memoryview, correlation_id: int) -> bytes | None:
         """Handle a response; return the next request."""
-        partition, want, session, core = self._partition, self._requested, self._session, self._core
-        log, told = partition.log, self._reader.read(response)
+        partition = self._partition
+        want = self._requested
+        session = self._session
+        core = self._core
+        log = partition.log
+        told = self._reader.read(response)
         if (
             told is None
             or core is None

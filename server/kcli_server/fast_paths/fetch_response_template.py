@@ -34,12 +34,15 @@ class FetchResponseTemplate:
         row = PartitionData(index, 0, _MARK, _MARK, _MARK, aborted_transactions=None, records=_MARKS)
         topic = FetchableTopicResponse("", topic_id, [row])
         frame = _frame(version, FetchResponse(session_id=session_id, responses=[topic]))
-        offsets, records = frame.index(_MARKS), frame.rindex(_MARKS)
+        offsets = frame.index(_MARKS)
+        records = frame.rindex(_MARKS)
         length_bytes = len(uvarint(len(_MARKS) + 1))
-        self._head, self._middle = frame[_IDS:offsets], frame[offsets + len(_MARKS) : records - length_bytes]
+        self._head = frame[_IDS:offsets]
+        self._middle = frame[offsets + len(_MARKS) : records - length_bytes]
         self._tail = frame[records + len(_MARKS) :]
         pack = Struct(f">iix{len(self._head)}sqqq{len(self._middle)}s")
-        self._pack, self._rest_bytes = pack.pack, pack.size - 4 + len(self._tail)
+        self._pack = pack.pack
+        self._rest_bytes = pack.size - 4 + len(self._tail)
         self._nothing = _frame(version, FetchResponse(session_id=session_id))
 
     def frame(

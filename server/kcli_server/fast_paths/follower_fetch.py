@@ -47,14 +47,18 @@ class FollowerFetch:
         session: FetchSession,
         tracked: SessionPartition,
     ) -> None:
-        self._broker, self._partition, self._leader = broker, partition, leader
-        self._session, self._tracked = session, tracked
+        self._broker = broker
+        self._partition = partition
+        self._leader = leader
+        self._session = session
+        self._tracked = tracked
         self._follower = NodeId(request.replica_state.replica_id), request.replica_state.replica_epoch
         self._answer = FetchResponseTemplate(version, session.id, tracked.topic_id, partition.index)
         configured = broker.config.number("fetch.max.bytes")
         self._limit = min(request.max_bytes, configured, RESPONSE_BYTES, tracked.want.partition_max_bytes)
         self._wait_ms = request.max_wait_ms
-        self._clock, self._served = broker.clock, broker.request_metrics.of_api(FETCH_FOLLOWER, version)
+        self._clock = broker.clock
+        self._served = broker.request_metrics.of_api(FETCH_FOLLOWER, version)
         self._loop = asyncio.get_running_loop()
         self._waiting: WaitingResponse | None = None  # the waiting response
         self._sources: list[WatchedPartition] = []  # further partitions that it waits for
@@ -91,7 +95,10 @@ class FollowerFetch:
 
     def serve(self, correlation_id: int, epoch: int, offset: int) -> "Bytes | WaitingResponse | None":
         """Answer a fetch from `offset`, which tells that the follower has all records before it."""
-        partition, leader, session, tracked = self._partition, self._leader, self._session, self._tracked
+        partition = self._partition
+        leader = self._leader
+        session = self._session
+        tracked = self._tracked
         replica, broker_epoch = self._follower
         log = partition.log
         if (
@@ -123,16 +130,21 @@ class FollowerFetch:
 
     def deliver(self, correlation_id: int) -> Bytes:
         """The response with what can be read now."""
-        partition, tracked = self._partition, self._tracked
+        partition = self._partition
+        tracked = self._tracked
         if self.closed:
             return self._answer.nothing(correlation_id)
         try:
-            offset, end = tracked.want.fetch_offset, partition.leo
+            offset = tracked.want.fetch_offset
+            end = partition.leo
             records = partition.find(offset, self._limit, end, at_once=FOLLOWER_AT_ONCE_BYTES).data
         except Rejected:  # the next request takes the normal way, and gets the error
             return self._answer.nothing(correlation_id)
-        hw, log_start = partition.hw, partition.log_start_offset
-        tracked.hw, tracked.log_start_offset, tracked.is_client_current = hw, log_start, True
+        hw = partition.hw
+        log_start = partition.log_start_offset
+        tracked.hw = hw
+        tracked.log_start_offset = log_start
+        tracked.is_client_current = True
         partition.metrics.fetches += 1
         partition.metrics.replicated_out += len(records)
         return self._answer.frame(correlation_id, hw, partition.lso, log_start, records)
@@ -170,7 +182,8 @@ class FollowerFetch:
         self.wake()
 
     def wake(self) -> None:
-        waiting, self._waiting = self._waiting, None
+        waiting = self._waiting
+        self._waiting = None
         if waiting is not None:
             self._partition.polls.pop(self, None)
             self._session.polls.pop(self, None)
@@ -199,7 +212,8 @@ class WaitingResponse(asyncio.Future[Bytes], AfterWrite[Settled]):
 
     def set_result(self, result: Bytes, /) -> None:
         super().set_result(result)
-        tell, self._tell = self._tell, None
+        tell = self._tell
+        self._tell = None
         if tell is not None:
             try:
                 tell(self)

@@ -55,7 +55,8 @@ class ProduceRequestPatterns(Generic[T]):
         Returns that request, the object that answers it, and the frames. None may only mean that the normal way has to
         examine the first frame.
         """
-        unpack, head_size = self._head.unpack_from, self._head.size
+        unpack = self._head.unpack_from
+        head_size = self._head.size
         last = end - head_size  # where a frame may begin
         if start > last or not self._known:
             return None
@@ -63,14 +64,18 @@ class ProduceRequestPatterns(Generic[T]):
         known = self._known.get(head)
         if known is None or known.api != api or known.answers is None:
             return None
-        run, tail = Run(), known.tail
-        its_api, its_head, (same_size, same_length, begin) = api, head, known.begins
+        run = Run()
+        tail = known.tail
+        its_api = api
+        its_head = head
+        (same_size, same_length, begin) = known.begins
         for _ in range(longest):
             stop = start + SIZE_BYTES + size
             if stop > end or its_head != head or its_api != api:
                 break
             if size != same_size or length != same_length:
-                same_size, same_length = size, length
+                same_size = size
+                same_length = length
                 begin = _data_begins(length, head_size - _LONGEST_LENGTH, SIZE_BYTES + size - tail, tail > 0)
                 known.begins = size, length, begin
             if begin == 0 or (tail and received[stop - tail : stop] != NO_TAGS):
@@ -99,7 +104,8 @@ class ProduceRequestPatterns(Generic[T]):
             return None
         if end != self._head.size - SIZE_BYTES - _LONGEST_LENGTH:
             self._head = _head_up_to(end)
-        head, api = frame[BEGIN:end].tobytes(), _api(ApiKey.PRODUCE, version)
+        head = frame[BEGIN:end].tobytes()
+        api = _api(ApiKey.PRODUCE, version)
         known = self._known.get(head)
         if known is not None and known.api == api:
             return known

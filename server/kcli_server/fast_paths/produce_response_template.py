@@ -26,15 +26,22 @@ class ProduceResponseTemplate:
 
     def __init__(self, version: int, topic: str, topic_id: UUID, index: int) -> None:
         """`topic` and `topic_id` are as in the request; each version has one of the two."""
-        self._version, self._topic, self._index = version, (topic, topic_id), index
+        self._version = version
+        self._topic = (topic, topic_id)
+        self._index = index
         frame = self._frame(0, PartitionProduceResponse(index, 0, _MARK, _MARK, _MARK))
         at = frame.index(_MARKS)
-        self._size, self._head, self._tail = frame[:4], frame[_IDS:at], frame[at + len(_MARKS) :]
+        self._size = frame[:4]
+        self._head = frame[_IDS:at]
+        self._tail = frame[at + len(_MARKS) :]
         self._pack = Struct(f">4si{len(self._head)}sqqq{len(self._tail)}s").pack
 
     def done(self, run: Run, batches: list[Appended]) -> bytes:
         """The frames for the first requests of a run, whose batches are in the log."""
-        pack, size, head, tail = self._pack, self._size, self._head, self._tail
+        pack = self._pack
+        size = self._size
+        head = self._head
+        tail = self._tail
         frames = b""
         for (correlation_id, _, _), appended in zip(run, batches, strict=False):
             base_offset, _, append_time_ms, log_start_offset, _ = appended

@@ -75,12 +75,16 @@ class RepeatedProduce:
 
         Returns None if that is the very first.
         """
-        partition, log, began_ms = self._partition, self._partition.log, self._clock.now_ms()
+        partition = self._partition
+        log = self._partition.log
+        began_ms = self._clock.now_ms()
         if partition.leader is None or log.settings.compression_type != "producer":
             return None
-        has_rejected_batches, end_of_turn = self._rejected_batches.has_recent(), log.leo + RECORDS_PER_TURN
+        has_rejected_batches = self._rejected_batches.has_recent()
+        end_of_turn = log.leo + RECORDS_PER_TURN
         batches: list[Appended] = []
-        next_offset, timestamp_ms = 0, self._clock.timestamp_ms()
+        next_offset = 0
+        timestamp_ms = self._clock.timestamp_ms()
         for _, begin, end in run:
             records = received[begin:end]
             is_transactional = end - begin >= HEADER_SIZE and records[ATTRIBUTES_AT] & TRANSACTIONAL
@@ -117,7 +121,8 @@ class RepeatedProduce:
 
     def replicated(self, produced: "ProducedRun") -> Bytes:
         """The responses to requests that waited, once their batches are committed, or cannot be any more."""
-        waiting, partition = self._waiting, self._partition
+        waiting = self._waiting
+        partition = self._partition
         while waiting and (waiting[0] is produced or waiting[0].answered):
             waiting.popleft()
         code = replication_error(partition, produced.leader_epoch, produced.next_offset)
@@ -136,7 +141,8 @@ class RepeatedProduce:
 
     def _failed(self, produced: "ProducedRun", code: ErrorCode, since: int = 0) -> Bytes:
         """The error responses to the requests from number `since` on."""
-        failed, served = produced.run[since : len(produced.batches)], self._served
+        failed = produced.run[since : len(produced.batches)]
+        served = self._served
         self._took(produced, len(failed))
         served.failed += len(failed)
         served.errors[code] += len(failed)
@@ -148,7 +154,8 @@ class RepeatedProduce:
         self._served.count_requests(requests, written_ms - produced.began_ms, waited_ms)
 
     def _time_out(self, due: float) -> None:
-        waiting, self._timer = self._waiting, None
+        waiting = self._waiting
+        self._timer = None
         while waiting and waiting[0].deadline <= due:
             produced = waiting[0]
             self._partition.high_watermark_waiters.forget(produced.on_replicated)
@@ -182,8 +189,12 @@ class ProducedRun(AfterWrite[Settled]):
         began_ms: int,
     ) -> None:
         """Of the requests in `run`, only the first ones, for which there are `batches`, were staged."""
-        self.handler, self.run, self.leader_epoch = handler, run, leader_epoch
-        self.batches, self.next_offset, self.began_ms = batches, next_offset, began_ms
+        self.handler = handler
+        self.run = run
+        self.leader_epoch = leader_epoch
+        self.batches = batches
+        self.next_offset = next_offset
+        self.began_ms = began_ms
         self.answer: asyncio.Future[Bytes]
         self.deadline: float
         self.written_ms: int

@@ -33,7 +33,8 @@ from kcli_server.request_context import RequestContext
 # Nodes of version 0.2 send GetReplicaLogInfo with this key. Without the key in the response, they do not send it.
 FORMER_GET_REPLICA_LOG_INFO = 93
 CLIENT_METRICS_APIS = frozenset({ApiKey.GET_TELEMETRY_SUBSCRIPTIONS, ApiKey.PUSH_TELEMETRY})
-FIRST_NAMED_VERSION, FIRST_ZERO_LEVEL_VERSION = 3, 4
+FIRST_NAMED_VERSION = 3
+FIRST_ZERO_LEVEL_VERSION = 4
 ANY_NODE = -1
 SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
 

@@ -27,13 +27,13 @@ async def handle(
     now_ms = broker.clock.timestamp_ms()
     return await broker.controller.decide(
         lambda image: delegation_tokens.create_token(
-            image,
-            tokens.terms(broker),
-            ctx.principal,
-            owner or ctx.principal,
-            request.renewers,
-            request.max_lifetime_ms,
-            now_ms,
-            lambda: uuid_text(broker.rng.uuid()),
+            image=image,
+            lifetimes=tokens.terms(broker),
+            requester=ctx.principal,
+            owner=owner or ctx.principal,
+            renewers=request.renewers,
+            max_lifetime_ms=request.max_lifetime_ms,
+            now_ms=now_ms,
+            new_id=lambda: uuid_text(broker.rng.uuid()),
         )
     )

@@ -52,17 +52,23 @@ from kcli_server.request_context import RequestContext
 
 Topics = frozenset[str | UUID]  # by name or id, as the request has them
 NONE: Topics = frozenset()
-FIRST_RACK_VERSION, FIRST_ID_VERSION, FIRST_STATE_VERSION, FIRST_HINTS_VERSION = 11, 13, 15, 16
+FIRST_RACK_VERSION = 11
+FIRST_ID_VERSION = 13
+FIRST_STATE_VERSION = 15
+FIRST_HINTS_VERSION = 16
 PARTITIONS_A_TURN = 500  # how many partitions of a consumer are read in one turn of the event loop
-CONSUMER, DEBUGGER = -1, -2  # special replica ids; the latter is for tools that compare replicas
+CONSUMER = -1  # the replica id of consumers
+DEBUGGER = -2  # that of tools that compare replicas
 
 
 def handle(broker: Broker, ctx: RequestContext, request: FetchRequest) -> FetchResponse | Awaitable[FetchResponse]:
     by_id = ctx.api_version >= FIRST_ID_VERSION
     broker_epoch = -1
     if ctx.api_version >= FIRST_STATE_VERSION:
-        request.replica_id, broker_epoch = request.replica_state.replica_id, request.replica_state.replica_epoch
-    follows, replica = request.replica_id >= 0, NodeId(request.replica_id)
+        request.replica_id = request.replica_state.replica_id
+        broker_epoch = request.replica_state.replica_epoch
+    follows = request.replica_id >= 0
+    replica = NodeId(request.replica_id)
     follower = Follower(replica, broker_epoch, broker.metadata.may_join_isr(replica, broker_epoch)) if follows else None
     is_consumer = request.replica_id == CONSUMER and ctx.api_version >= FIRST_RACK_VERSION
     any_replica = is_consumer or request.replica_id == DEBUGGER
@@ -99,10 +105,12 @@ def _consumer_conditions(broker: Broker, ctx: RequestContext, request: FetchRequ
 
 def _refused(broker: Broker, ctx: RequestContext, plan: FetchPlan, by_id: bool) -> Topics:
     """The topics that the client may not read. Partitions that rest were authorized under the same conditions."""
-    authorizer, session = broker.authorizer, plan.session
+    authorizer = broker.authorizer
+    session = plan.session
     if authorizer is None or (session is not None and session.is_authorized):
         return NONE
-    names, topics = broker.image.topic_names, dict[str | UUID, str | None]()
+    names = broker.image.topic_names
+    topics = dict[str | UUID, str | None]()
     for row in plan.partitions:
         if by_id:
             topics[row.topic_id] = names.get(TopicId(row.topic_id))
@@ -143,7 +151,8 @@ class _Fetch:
         """Start to wait for the missing bytes, or until a throttle allows more."""
         if result.is_delayed:
             wait_ms = min(wait_ms, max(self.broker.throttles.leader.wait_ms(self.broker.clock.now_ms()), 1))
-        missing, follows = min(self.request.min_bytes, self.limit) - result.size, self.request.replica_id >= 0
+        missing = min(self.request.min_bytes, self.limit) - result.size
+        follows = self.request.replica_id >= 0
         return DelayedFetch(result.partitions, missing, wait_ms, follows=follows, session=self.plan.polls)
 
     async def wait(self, result: FetchResult, delayed_fetch: DelayedFetch, deadline_ms: int) -> FetchResponse:
@@ -226,7 +235,8 @@ def _response(
     rows: list[PartitionData] = []
     for tracked, row in plan.changed_partitions(result.rows):
         if (next_topic := tracked.topic_id if by_id else tracked.topic) is not topic:
-            topic, rows = next_topic, rows_by_topic.setdefault(next_topic, [])
+            topic = next_topic
+            rows = rows_by_topic.setdefault(next_topic, [])
             if not rows:
                 topics.append(FetchableTopicResponse(tracked.topic, tracked.topic_id, rows))
         rows.append(row)

@@ -19,7 +19,8 @@ from kcli_server.broker.requests.request_slices import in_slices
 from kcli_server.request_context import RequestContext
 
 FIRST_BATCHED_VERSION = 4
-SHARE, FIRST_SHARE_VERSION = 2, 6
+SHARE = 2
+FIRST_SHARE_VERSION = 6
 TOPICS = {0: OFFSETS_TOPIC, 1: TRANSACTIONS_TOPIC, SHARE: SHARE_STATE_TOPIC}  # by the kind of key
 
 
@@ -47,7 +48,14 @@ def _find(
 ) -> Coordinator:
     """The coordinator of one key. `reason` says why the coordinator's topic does not exist, if it does not."""
     if kind not in TOPICS:
-        return Coordinator(key, -1, "", -1, ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST.words)
+        return Coordinator(
+            key=key,
+            node_id=-1,
+            host="",
+            port=-1,
+            error_code=ErrorCode.INVALID_REQUEST,
+            error_message=ErrorCode.INVALID_REQUEST.words,
+        )
     if shards is None or (shards.topic == SHARE_STATE_TOPIC and not _is_share_partition(key)):
         return Coordinator(key, -1, "", -1, ErrorCode.INVALID_REQUEST)
     topic = broker.image.topics.get(shards.topic)
@@ -77,4 +85,11 @@ def _is_share_partition(key: str) -> bool:
 
 
 def _none(key: str, reason: str) -> Coordinator:
-    return Coordinator(key, -1, "", -1, ErrorCode.COORDINATOR_NOT_AVAILABLE, reason or None)
+    return Coordinator(
+        key=key,
+        node_id=-1,
+        host="",
+        port=-1,
+        error_code=ErrorCode.COORDINATOR_NOT_AVAILABLE,
+        error_message=reason or None,
+    )

@@ -42,8 +42,12 @@ from kcli_server.log.partition_log import FoundOffset
 from kcli_server.request_context import RequestContext
 
 FIRST_VERSION = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
-CONSUMER, DEBUGGING_CONSUMER = -1, -2  # replica ids of consumers
-READ_UNCOMMITTED, READ_COMMITTED = 0, 1
+# The replica ids of consumers.
+CONSUMER = -1
+DEBUGGING_CONSUMER = -2
+
+READ_UNCOMMITTED = 0
+READ_COMMITTED = 1
 FIRST_NOT_AVAILABLE_VERSION = 5  # older clients retry LEADER_NOT_AVAILABLE
 NOT_FOUND = (-1, -1, -1)
 Result = tuple[int, int, int]  # timestamp, offset, leader epoch

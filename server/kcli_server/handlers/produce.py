@@ -157,7 +157,8 @@ class Staging:
         meanwhile, staging checks everything again.
         """
         while self.delayed:
-            delayed, self.delayed = self.delayed, []
+            delayed = self.delayed
+            self.delayed = []
             results = [await self._prepare(late.need) for late in delayed]
             if any(late.need is None for late in delayed):
                 await asyncio.sleep(0)

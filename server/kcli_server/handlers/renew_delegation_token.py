@@ -23,10 +23,16 @@ async def handle(
             ctx, ApiKey.RENEW_DELEGATION_TOKEN, request
         )
         return response
-    terms, now_ms = tokens.terms(broker), broker.clock.timestamp_ms()
+    terms = tokens.terms(broker)
+    now_ms = broker.clock.timestamp_ms()
     ends_ms = await broker.controller.decide(
         lambda image: delegation_tokens.renew_token(
-            image, terms, ctx.principal, bytes(request.hmac), request.renew_period_ms, now_ms
+            image=image,
+            lifetimes=terms,
+            principal=ctx.principal,
+            hmac=bytes(request.hmac),
+            period_ms=request.renew_period_ms,
+            now_ms=now_ms,
         )
     )
     return RenewDelegationTokenResponse(ErrorCode.NONE, ends_ms)

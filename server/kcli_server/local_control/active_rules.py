@@ -27,7 +27,8 @@ class ActiveRule:
 
     def __init__(self, rule: Rule, folder: str, node: int, topics: Mapping[str, Topic]) -> None:
         """Open the rule's files in `folder`, and go on where their counts are. Raises OSError."""
-        self.rule, self.removed = rule, asyncio.Event()
+        self.rule = rule
+        self.removed = asyncio.Event()
         self.has_warned = False
         self.former_topics = topics if rule.effect.stale else {}
         self._position = node * FIRED_COUNT.size
@@ -72,7 +73,8 @@ class _SharedLimit:
     """A limit on how often all nodes together may do something; None: there is no limit."""
 
     def __init__(self, file: int, limit: int | None) -> None:
-        self._file, self._limit = file, limit
+        self._file = file
+        self._limit = limit
         self.is_reached = limit is not None and os.fstat(file).st_size >= limit
 
     def take(self) -> bool:
@@ -95,7 +97,8 @@ class ActiveRules:
     """The rules in the cluster's folder `folder`. Iterating gives those that can still fire, the oldest first."""
 
     def __init__(self, folder: str, node: int) -> None:
-        self._folder, self._node = folder, node
+        self._folder = folder
+        self._node = node
         self._rules: dict[Rule, ActiveRule] = {}
 
     def __iter__(self) -> Iterator[ActiveRule]:

@@ -44,7 +44,8 @@ class EarlierRelease:
         return route.encode(header.correlation_id, releases.as_release(response, self._release))
 
     def _unsupported_version(self, correlation_id: int) -> Bytes:
-        newest, oldest_route = self._newest[ApiKey.API_VERSIONS], apis.route(apis.BROKER, ApiKey.API_VERSIONS, 0)
+        newest = self._newest[ApiKey.API_VERSIONS]
+        oldest_route = apis.route(apis.BROKER, ApiKey.API_VERSIONS, 0)
         assert oldest_route is not None
         keys = [ApiVersion(ApiKey.API_VERSIONS, 0, newest)] if newest >= FIRST_VERSION_WITH_FALLBACK else []
         return oldest_route.encode(correlation_id, ApiVersionsResponse(ErrorCode.UNSUPPORTED_VERSION, keys))

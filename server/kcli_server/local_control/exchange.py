@@ -30,16 +30,23 @@ class Exchange:
     def __init__(
         self, broker: Broker, client: ClientConnection, route: Route, header: RequestHeader, frame: bytes, body_at: int
     ) -> None:
-        self.broker, self.client, self.route, self.header = broker, client, route, header
-        self.api_key, self.version, self.name = header.api_key, header.version, ALL[header.api_key][1]
+        self.broker = broker
+        self.client = client
+        self.route = route
+        self.header = header
+        self.api_key = header.api_key
+        self.version = header.version
+        self.name = ALL[header.api_key][1]
         self.request_struct = wire.request_struct(self.api_key, self.version)
         self.response_struct = wire.response_struct(self.api_key, self.version)
         self.topic_names = broker.image.topic_names
         self.principal = client.principal
         # The clock of the node has only milliseconds, in which a client may send requests to several nodes.
-        self.received_ns, self._began_ns = time.time_ns(), time.monotonic_ns()
+        self.received_ns = time.time_ns()
+        self._began_ns = time.monotonic_ns()
         self.faults: list[int] = []
-        self._frame, self._body_at = frame, body_at
+        self._frame = frame
+        self._body_at = body_at
 
     @property
     def duration_ns(self) -> int:

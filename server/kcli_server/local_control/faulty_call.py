@@ -33,7 +33,8 @@ from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, Servi
 # These are served even if no row is left: Metadata lists the brokers, and a share session counts its requests.
 SERVED_WITHOUT_ROWS = (ApiKey.METADATA, ApiKey.SHARE_ACKNOWLEDGE)
 # A rule that always fires would fill the log. One that is random has no other record of what it did.
-MAX_LOGGED, MAX_LOGGED_RANDOM = 100, 100_000
+MAX_LOGGED = 100
+MAX_LOGGED_RANDOM = 100_000
 NOT_COUNTED = "Fault %d cannot be counted, and does not fire: %s"
 
 log = logging.getLogger(__name__)
@@ -73,7 +74,8 @@ class FaultyCall:
 
     def try_rule(self, active: ActiveRule) -> None:
         """Let a rule that selects the request count it, and fire if it is time to. Raises OSError."""
-        exchange, rule = self._exchange, active.rule
+        exchange = self._exchange
+        rule = active.rule
         if exchange.name not in rule.effect.possible_requests:
             return
         if rule.effect.alters_response:
@@ -92,7 +94,8 @@ class FaultyCall:
         if effect.error is not None:
             self._add_error(rule.selector, ErrorCode[effect.error], effect)
         elif effect.is_failure:
-            self._intact, self._is_served = None, effect.lose_response
+            self._intact = None
+            self._is_served = effect.lose_response
         # A producer that expects no response learns of an error by the end of its connection.
         if effect.is_failure and (
             effect.error is None or (exchange.api_key == ApiKey.PRODUCE and not exchange.request.acks)
@@ -101,7 +104,8 @@ class FaultyCall:
 
     def _fire(self, active: ActiveRule) -> Effect | None:
         """Let a rule count the request. If it fires, note that and its delay. Raises OSError."""
-        exchange, rule = self._exchange, active.rule
+        exchange = self._exchange
+        rule = active.rule
         effect = active.fire(exchange.name)
         if effect is None:
             return None
@@ -117,7 +121,9 @@ class FaultyCall:
         is_carried_out = effect.after_work or (effect.for_real and TRUE_ERRORS[code.name].change is StateChange.APPEND)
         error = inject_error(exchange.api_key, exchange.version, self._intact, selector, code, exchange.topic_names)
         if error.is_whole:
-            self._intact, self._whole_error, self._is_served = None, error.response, is_carried_out
+            self._intact = None
+            self._whole_error = error.response
+            self._is_served = is_carried_out
             return
         self._row_errors.append(error.response)
         self._intact = self._keep(self._intact, is_not_selected(selector))
@@ -160,7 +166,8 @@ class FaultyCall:
 
     def _empty_fetch(self) -> Bytes:
         """The response to a Fetch above its quota: it has no partitions, and its session continues (KIP-219)."""
-        exchange, broker = self._exchange, self._exchange.broker
+        exchange = self._exchange
+        broker = self._exchange.broker
         try:
             plan = broker.fetch_sessions.plan(
                 exchange.request,
@@ -238,7 +245,8 @@ class FaultyCall:
 
     def _response(self, served: Bytes | None) -> Bytes | None:
         """The response with the errors, the alterations and the throttle time. Raises Disconnect."""
-        exchange, response = self._exchange, self._whole_error
+        exchange = self._exchange
+        response = self._whole_error
         if response is None and not self._row_errors and not (served and (self._throttle_ms or self._altering_rules)):
             return served
         if response is None:
@@ -286,4 +294,5 @@ def _fail_acknowledgements(request: ShareFetchRequest, errors: ShareFetchRespons
     for topic in errors.responses:
         for row in topic.partitions:
             if (topic.topic_id, row.partition_index) in acknowledged:
-                row.acknowledge_error_code, row.acknowledge_error_message = row.error_code, row.error_message
+                row.acknowledge_error_code = row.error_code
+                row.acknowledge_error_message = row.error_message

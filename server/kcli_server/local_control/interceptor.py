@@ -99,7 +99,8 @@ class InterceptedService:
 
     def __init__(self, interceptor: Interceptor, service: ClientSession | LogIn, serve: Service) -> None:
         """`serve` is the service itself, or stands before it."""
-        self._interceptor, self._service = interceptor, service
+        self._interceptor = interceptor
+        self._service = service
         self._serve = serve
         self.reserve_turn = service.reserve_turn
         # Followers keep their fast paths.
@@ -147,7 +148,8 @@ class InterceptedService:
         route = apis.route(apis.BROKER, request.header.api_key, request.header.version)
         if route is None or request.is_exempt:
             return None
-        broker, client = self._interceptor.broker, self._service.client
+        broker = self._interceptor.broker
+        client = self._service.client
         return Exchange(broker, client, route, request.header, bytes(frame), request.body_at)
 
     def _fire_rules(self, exchange: Exchange) -> FaultyCall | None:
@@ -195,7 +197,9 @@ class _ObservedAfterWrite(AfterWrite[Settled]):
     def __init__(
         self, answer: AfterWrite[Settled], on_end: _OnEnd, waiting_answers: set[asyncio.Future[Bytes]]
     ) -> None:
-        self._answer, self._on_end, self._waiting_answers = answer, on_end, waiting_answers
+        self._answer = answer
+        self._on_end = on_end
+        self._waiting_answers = waiting_answers
 
     def settle(self) -> Settled:
         settled = self._answer.settle()

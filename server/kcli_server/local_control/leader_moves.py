@@ -25,7 +25,8 @@ from kcli_server.metadata.image import Partition
 
 async def move(broker: Broker, topic: str, index: int, to: int, timeout_s: float) -> None:
     """Return when this node knows the new leader. A broker without a replica replaces the last one. Raises Rejected."""
-    deadline, name = Deadline(timeout_s), f"{topic}-{index}"
+    deadline = Deadline(timeout_s)
+    name = f"{topic}-{index}"
 
     def partition() -> Partition:
         return require_partition(broker, topic, index)

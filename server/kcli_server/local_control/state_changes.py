@@ -52,7 +52,8 @@ def _changes(exchange: Exchange, change: StateChange, subjects: Sequence[Subject
     broker = exchange.broker
     match change:
         case StateChange.REMOVE_MEMBER:
-            group, member = exchange.request.group_id, exchange.request.member_id
+            group = exchange.request.group_id
+            member = exchange.request.member_id
             shard = broker.group_coordinator.shard_for(group)
             yield partial(shard.decide, lambda core, now: core.evict_member(group, member, now))
         case StateChange.REBALANCE:

@@ -119,7 +119,9 @@ class AppendableLog(TruncatableLog):
 
     def _stage_batch(self, data: Buffer, head: Header, leader_epoch: int, timestamp_ms: int) -> int:
         """Stage one checked batch; return its base offset."""
-        base, size, max_timestamp = self.leo, len(data), head.max_timestamp
+        base = self.leo
+        size = len(data)
+        max_timestamp = head.max_timestamp
         last = base + head.last_offset_delta
         if not self._active.note_if_fits(size, last, max_timestamp, self._room):
             self._roll_if_needed(size, last, max_timestamp, timestamp_ms)

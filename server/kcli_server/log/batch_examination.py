@@ -46,7 +46,8 @@ class ExamineBatch:
 
     def steps(self, disk: Disk) -> Iterator[ExaminedBatch]:
         """Decompress the batch and check all its records. Raises Rejected(INVALID_RECORD)."""
-        head, (keyed, max_record_bytes, codec, level) = batch.header(self.data), self.demands
+        head = batch.header(self.data)
+        (keyed, max_record_bytes, codec, level) = self.demands
         try:
             plain = decompressed(self.data, head, compression.MAX_DECOMPRESSED_BYTES)
         except compression.TooLarge as e:

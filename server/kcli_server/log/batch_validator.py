@@ -51,7 +51,8 @@ class BatchValidator:
         """
         times = None if self.append_time else (timestamp_ms - self._before_max_ms, timestamp_ms + self._after_max_ms)
         head = batch_validation.check_batch(data, self._max_message_bytes, zstd, times)
-        attributes, size = head.attributes, len(data)
+        attributes = head.attributes
+        size = len(data)
         try:
             if examined is not None and examined.demands == self._requirements(head):
                 if examined.data is not None:

@@ -52,7 +52,8 @@ def check(
 
 
 def _check_format(directory: LogDir) -> None:
-    meta, path = directory.meta, f"{directory.path}/{FILE}"
+    meta = directory.meta
+    path = f"{directory.path}/{FILE}"
     assert meta is not None
     if meta.version == 0 and meta.node_id is None:
         raise UnusableDirectory(
@@ -71,14 +72,14 @@ def _not_formatted(directory: LogDir, cluster_id: str | None, *, has_metadata: b
     `cluster_id` is that of the node's other directories, or None if none is formatted.
     """
     if cluster_id is None:
-        what, option = "A new node needs", ""
+        what = "A new node needs"
+        option = ""
     elif has_metadata:
-        what, option = (
-            "It has the metadata log. If it is lost, and other controllers have that log:",
-            "--ignore-formatted ",
-        )
+        what = "It has the metadata log. If it is lost, and other controllers have that log:"
+        option = "--ignore-formatted "
     else:
-        what, option = "A new directory needs", "--ignore-formatted "
+        what = "A new directory needs"
+        option = "--ignore-formatted "
     return (
         f"Log directory {directory.path} is not formatted: no {FILE} is there. Is its disk mounted? {what}"
         f" `kcli storage format {option}-t {cluster_id or 'CLUSTER_ID'} -c CONFIG`."

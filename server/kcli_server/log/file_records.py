@@ -37,8 +37,12 @@ class FileRecords:
     __slots__ = ("_committed", "_log", "_position", "_segment", "_size", "_truncation_count")
 
     def __init__(self, log: LogOfRecords, segment: LogSegment, position: int, size: int, *, committed: bool) -> None:
-        self._log, self._segment, self._truncation_count = log, segment, segment.truncation_count
-        self._position, self._size, self._committed = position, size, committed
+        self._log = log
+        self._segment = segment
+        self._truncation_count = segment.truncation_count
+        self._position = position
+        self._size = size
+        self._committed = committed
 
     def __len__(self) -> int:
         return self._size

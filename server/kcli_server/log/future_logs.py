@@ -30,7 +30,8 @@ class FutureLogs:
         logs    the logs of all directories; a replacement changes it
         times   (monotonic, wall) milliseconds
         """
-        self._logs, self._times = logs, times
+        self._logs = logs
+        self._times = times
         self._futures: dict[PartitionName, PartitionLog] = {}
 
     def get(self, topic: str, partition: int) -> PartitionLog | None:
@@ -79,8 +80,10 @@ class FutureLogs:
         opened anew if it had been closed: callers must get it again.
         """
         key = topic, partition
-        current, future = self._logs[key], self._futures[key]
-        source, target = _dir_of(current), _dir_of(future)
+        current = self._logs[key]
+        future = self._futures[key]
+        source = _dir_of(current)
+        target = _dir_of(future)
         future.close()
         hw = current.hw
         current.close()
@@ -124,7 +127,8 @@ class _failing_directory:
     """Takes a directory offline when an OSError is raised within. Raises StorageFailed for it."""
 
     def __init__(self, directory: LogDir, what: str) -> None:
-        self._directory, self._what = directory, what
+        self._directory = directory
+        self._what = what
 
     def __enter__(self) -> None:
         pass

@@ -27,7 +27,8 @@ class LeaderEpochCache:
     def replace(self, entries: list[tuple[int, int]]) -> None:
         """Replace all entries."""
         if entries != self.entries:
-            self._epochs, self._starts = [epoch for epoch, _ in entries], [start for _, start in entries]
+            self._epochs = [epoch for epoch, _ in entries]
+            self._starts = [start for _, start in entries]
             self._on_changed()
 
     @property

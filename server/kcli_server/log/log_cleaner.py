@@ -47,8 +47,11 @@ class LogCleaner:
         times: Callable[[], tuple[int, int]],
     ) -> None:
         """`times` returns the monotonic time and the wall clock, in milliseconds."""
-        self._logs, self._dir_of = logs, dir_of
-        self._workers, self._rng, self._times = workers, rng, times
+        self._logs = logs
+        self._dir_of = dir_of
+        self._workers = workers
+        self._rng = rng
+        self._times = times
         self._limits = DEFAULT
         self._rounds: dict[PartitionLog, CompactionRound] = {}
         # The dirty logs of the last check of all logs, the dirtiest last; then the logs whose settings changed.
@@ -91,7 +94,8 @@ class LogCleaner:
         for log in [log for log in self._rounds if log.failed]:
             self._rounds.pop(log).stop()
         self._requested = {log: None for log in self._requested if not log.failed}
-        reconfigured, self._reconfigured = self._reconfigured, []
+        reconfigured = self._reconfigured
+        self._reconfigured = []
         for log in reconfigured:
             is_synced = log.failed or log.recovery_point >= log.segments.active.base
             (self._waiting if is_synced else self._reconfigured).append(log)
@@ -116,7 +120,8 @@ class LogCleaner:
                     self._workers.stop_idle_processes()
                 return
             self._stop_workers_at_ms = now_ms + IDLE_MS
-            unique, cleaned_to = self._rng.uuid().hex, self._dir_of(log).cleaned_to(log)
+            unique = self._rng.uuid().hex
+            cleaned_to = self._dir_of(log).cleaned_to(log)
             round_ = CompactionRound(
                 log, cleaned_to, timestamp_ms, self._limits.share, unique, ignores_lag=log is requested_log
             )
@@ -124,7 +129,8 @@ class LogCleaner:
             round_.begin(self._workers, partial(self._on_round_ended, round_))
 
     def _on_round_ended(self, round_: CompactionRound, error: Exception | None) -> None:
-        log, now_ms = round_.log, self._times()[0]
+        log = round_.log
+        now_ms = self._times()[0]
         del self._rounds[log]
         if error is None:
             if not log.failed and self._dir_of(log).cleaned_to(log) != round_.cleaned_to:
@@ -161,7 +167,8 @@ class LogCleaner:
                 return log
         if now_ms < self._next_check_ms:
             return None
-        self._checked_ms, self.dirtiest = now_ms, 0.0
+        self._checked_ms = now_ms
+        self.dirtiest = 0.0
         self._retry_at_ms = {log: when for log, when in self._retry_at_ms.items() if not log.failed}
         shares = {log: self._dirtiness(log, now_ms, timestamp_ms) for log in self._logs() if log not in self._rounds}
         self._waiting = sorted(filter(shares.get, shares), key=shares.__getitem__)

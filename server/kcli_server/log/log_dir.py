@@ -53,9 +53,12 @@ class LogDir:
         self.offline: str | None = None  # why
         self.clean_epoch = clean_shutdown_file.NO_EPOCH  # of the broker that stopped cleanly here before
         self._loaded = False  # until then the checkpoint files know more than this object, and are not written
-        self._files, self._disk, self._rng = files, files.disk, rng
+        self._files = files
+        self._disk = files.disk
+        self._rng = rng
         self._context: LogContext[SegmentedLog] = LogContext(files, self, rng.below)
-        self._workers, self._on_offline = workers, on_offline
+        self._workers = workers
+        self._on_offline = on_offline
         self._lock: Lock | None = None
         self._deleted_folders: list[tuple[int, str]] = []  # (when to delete, folder)
         self._leftover_folders: list[str] = []
@@ -146,7 +149,8 @@ class LogDir:
                 folder = file_names.parse_folder(name)
                 if folder is None or folder.topic == METADATA_TOPIC or not self._disk.is_dir(f"{self.path}/{name}"):
                     continue
-                key, future = (folder.topic, folder.partition), folder.mark == file_names.FOLDER_FUTURE
+                key = (folder.topic, folder.partition)
+                future = folder.mark == file_names.FOLDER_FUTURE
                 if folder.mark == file_names.FOLDER_DELETED or (future and key in self.futures):
                     self._leftover_folders.append(f"{self.path}/{name}")
                 elif folder.mark and not future:
@@ -206,7 +210,8 @@ class LogDir:
             return self.logs[key]
         unique = self._rng.uuid().hex if future else ""
         name = file_names.marked_folder(*key, unique, file_names.FOLDER_FUTURE) if future else file_names.folder(*key)
-        path, checkpoint = f"{self.path}/{name}", LogCheckpoint(log_start=log_start)
+        path = f"{self.path}/{name}"
+        checkpoint = LogCheckpoint(log_start=log_start)
         opened = PartitionLog.open(self._context, path, settings, now_ms, timestamp_ms, topic_id, checkpoint)
         if key[0] == METADATA_TOPIC:
             self.metadata_log = opened

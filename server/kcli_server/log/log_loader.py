@@ -83,7 +83,9 @@ class _Loader:
     def clean_up_files(self) -> Iterator[None]:
         """Finish or undo what a crash interrupted; `names` are the remaining files."""
         names = self.disk.list(self.folder)
-        keep, swaps, dropped = [], [], False
+        keep = []
+        swaps = []
+        dropped = False
         for name in names:
             parts = file_names.split(name)
             if parts and parts[1].endswith((file_names.DELETED, file_names.CLEANED)):
@@ -252,13 +254,16 @@ class _Loader:
         checked = yield from wait_for_process(
             self.workers, self.disk, CheckSegment(location, self.epochs.entries, self.producers)
         )
-        segment.indexes, self.producers, self.leo = checked.indexes, checked.producers, checked.leo
+        segment.indexes = checked.indexes
+        self.producers = checked.producers
+        self.leo = checked.leo
         self.epochs.replace(checked.epochs)
         return checked.end
 
     def build_missing_indexes(self, count: int) -> Generator[Step, None, None]:
         """Build missing indexes of the first `count` segments; the others are read whole."""
-        existing, unindexed = set(self.names), []
+        existing = set(self.names)
+        unindexed = []
         for number, segment in enumerate(self.segments[:count], 1):
             if segment.size and not _is_indexed(segment, existing):
                 unindexed.append(segment)
@@ -311,7 +316,8 @@ def load_in_steps(
     if segments:
         log_start = max(log_start, segments[0].base)
         if loader.swapped is not None:
-            clean, recovery_point = False, min(recovery_point, loader.swapped)
+            clean = False
+            recovery_point = min(recovery_point, loader.swapped)
         yield from loader.build_missing_indexes(len(segments) if clean else LogSegments(segments).floor(recovery_point))
         if clean and loader.read_end():
             recovery_point = loader.leo

@@ -99,12 +99,17 @@ class LogManager:
         metadata_dir   where the metadata log is; default the first path; may be none of `paths`
         workers        by default heavy work is done at once, by the caller
         """
-        self._clock, self._rng, self._settings = clock, rng, settings
-        self.disk, self._files = disk, OpenFiles(disk, settings.max_open_files)
-        self.workers, self._on_offline = workers or InlineWorkers(disk), on_offline
+        self._clock = clock
+        self._rng = rng
+        self._settings = settings
+        self.disk = disk
+        self._files = OpenFiles(disk, settings.max_open_files)
+        self.workers = workers or InlineWorkers(disk)
+        self._on_offline = on_offline
         self._next_checkpoint_ms = self._next_retention_ms = 0
         self._unchecked: list[PartitionLog] = []  # by the retention check in progress
-        self.syncs, self.sync_times = 0, DurationHistogram()
+        self.syncs = 0
+        self.sync_times = DurationHistogram()
         self.dirs = [self._directory(path) for path in dict.fromkeys(paths)]
         metadata_dir = metadata_dir or paths[0]
         self.cordoned: frozenset[str] = frozenset()
@@ -298,7 +303,8 @@ class LogManager:
             self._unchecked = [
                 log for directory in self._all_directories if directory.offline is None for log in directory
             ]
-        checked, self._unchecked = self._unchecked[:CHECKED_A_TICK], self._unchecked[CHECKED_A_TICK:]
+        checked = self._unchecked[:CHECKED_A_TICK]
+        self._unchecked = self._unchecked[CHECKED_A_TICK:]
         for directory in self._all_directories:
             if directory.offline is None:
                 self._tick_logs(directory, now_ms, timestamp_ms, [log for log in checked if log.owner is directory])
@@ -332,7 +338,8 @@ class LogManager:
         self.cleaner.tick(self.compaction)
 
     def _sync(self, log: PartitionLog) -> None:
-        job, recovery_point = log.sync_job(), log.recovery_point
+        job = log.sync_job()
+        recovery_point = log.recovery_point
 
         def on_synced(duration_ms: int) -> None:
             self._on_synced(duration_ms)

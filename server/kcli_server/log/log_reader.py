@@ -93,19 +93,24 @@ class LogReader:
         minimum_one: bool,
         at_once: int,
     ) -> LogSlice[Piece]:
-        file, room = segment.file(), min(max(max_bytes, HEADER_SIZE), segment.written - position)
+        file = segment.file()
+        room = min(max(max_bytes, HEADER_SIZE), segment.written - position)
         data = file.pread(room, position) if room <= at_once else b""
         if end == log.leo and segment is self._segments.active and position + room == segment.size:
-            size, next_offset = room, end  # all the rest of the log, as for every reader that keeps up
+            # All the rest of the log, as for every reader that keeps up.
+            size = room
+            next_offset = end
         else:
             size, next_offset = _whole(segment, position, data, room, offset, end)
         if size == 0 or size > max_bytes:
             # The first batch is larger than max_bytes, or extends beyond `end`.
-            size, first = 0, data or file.pread(HEADER_SIZE, position)
+            size = 0
+            first = data or file.pread(HEADER_SIZE, position)
             base, length = _unpack_place(first)
             delta = _unpack_delta(first, _DELTA_AT)[0]
             if minimum_one and base + delta < end:
-                size, next_offset = LENGTH_END + length, base + delta + 1
+                size = LENGTH_END + length
+                next_offset = base + delta + 1
             if size == 0 or position + size > segment.written:
                 return LogSlice(b"", offset, segment.base, position)
         ends = self._ends
@@ -136,18 +141,23 @@ def _whole(segment: LogSegment, position: int, data: bytes, room: int, first: in
            headers are read
     """
     relative, near = segment.offsets.last_within(end - segment.base, position + room - HEADER_SIZE)
-    at, next_offset, last, origin = max(0, near - position), 0, segment.base + relative, 0
+    at = max(0, near - position)
+    next_offset = 0
+    last = segment.base + relative
+    origin = 0
     if at and (last <= first or at + HEADER_SIZE > room):
         at = 0
     elif at:
         if at + HEADER_SIZE > len(data):
-            data, origin = segment.file().pread(min(batch_scan.HEADERS_CHUNK, room - at), position + at), at
+            data = segment.file().pread(min(batch_scan.HEADERS_CHUNK, room - at), position + at)
+            origin = at
         if len(data) < HEADER_SIZE or _last_offset(data, at - origin) != last:
             at = 0  # the index is damaged: read every header
     start = at
     while at + HEADER_SIZE <= room:
         if not origin <= at <= origin + len(data) - HEADER_SIZE:
-            data, origin = segment.file().pread(min(batch_scan.HEADERS_CHUNK, room - at), position + at), at
+            data = segment.file().pread(min(batch_scan.HEADERS_CHUNK, room - at), position + at)
+            origin = at
             if len(data) < HEADER_SIZE:
                 break
         base, length = _unpack_place(data, at - origin)

@@ -138,7 +138,8 @@ class LogSegment:
         finally:
             file.close()
         self._offsets, self._times, self._txns = OffsetIndex(), TimeIndex(), TxnIndex()
-        self._max_timestamp, self._first_timestamp = (NO_TIMESTAMP, self.base), NO_TIMESTAMP
+        self._max_timestamp = (NO_TIMESTAMP, self.base)
+        self._first_timestamp = NO_TIMESTAMP
 
     def _path(self, suffix: str) -> str:
         return self.stem + suffix + self.mark
@@ -156,7 +157,8 @@ class LogSegment:
 
     def rename_indexes(self, mark: str) -> None:
         """Give the index files another suffix; their names are not durable yet. Raises OSError."""
-        disk, old_mark = self._files.disk, self.mark
+        disk = self._files.disk
+        old_mark = self.mark
         for suffix in (file_names.INDEX, file_names.TIME_INDEX, file_names.TXN_INDEX):
             if disk.exists(self.stem + suffix + old_mark):
                 disk.rename(self.stem + suffix + old_mark, self.stem + suffix + mark)
@@ -217,7 +219,8 @@ class LogSegment:
         offsets = self._parse(file_names.INDEX, lambda data: offset_index.parse(data, size))
         times = self._parse(file_names.TIME_INDEX, time_index.parse)
         if offsets is not None and times is not None:
-            self._offsets, self._times = offsets, times
+            self._offsets = offsets
+            self._times = times
         elif size == 0:
             self._offsets, self._times = OffsetIndex(), TimeIndex()
         else:
@@ -259,7 +262,8 @@ class LogSegment:
     def rebuild_in_steps(self) -> Iterator[int]:
         """Build the offset and the time index from the batches' headers, in steps; yields the bytes that were read."""
         self.reset_indexes()
-        staged, self.size = self.size, 0
+        staged = self.size
+        self.size = 0
         for number, (_, head) in enumerate(
             batch_scan.headers(self.file(), 0, self.written, batch_scan.BATCHES_CHUNK), 1
         ):
@@ -272,18 +276,23 @@ class LogSegment:
     @property
     def indexes(self) -> "Indexes":
         """What is known about the batches; another `LogSegment` of the same file can use it."""
-        largest, first = self.max_timestamp, self._first_timestamp
+        largest = self.max_timestamp
+        first = self._first_timestamp
         return Indexes(self.offsets, self.times, self.txns, largest, first, self._since_index)
 
     @indexes.setter
     def indexes(self, indexes: "Indexes") -> None:
-        self._offsets, self._times, self._txns = indexes.offsets, indexes.times, indexes.txns
-        self._max_timestamp, self._first_timestamp = indexes.max_timestamp, indexes.first_timestamp
+        self._offsets = indexes.offsets
+        self._times = indexes.times
+        self._txns = indexes.txns
+        self._max_timestamp = indexes.max_timestamp
+        self._first_timestamp = indexes.first_timestamp
         self._since_index = indexes.since_index
 
     def reset_indexes(self) -> None:
         self._offsets, self._times = OffsetIndex(), TimeIndex()
-        self._max_timestamp, self._first_timestamp = (NO_TIMESTAMP, self.base), None
+        self._max_timestamp = (NO_TIMESTAMP, self.base)
+        self._first_timestamp = None
         self._since_index = 0
 
     def reset_txns(self, entries: Iterable[AbortedTxn] = ()) -> None:
@@ -300,7 +309,8 @@ class LogSegment:
         ):
             if index is None:
                 continue
-            path, data = self._path(suffix), index.unsaved()
+            path = self._path(suffix)
+            data = index.unsaved()
             exists = self._files.disk.exists(path)
             if not data and not exists and (suffix == file_names.TXN_INDEX or self.written == 0):
                 continue  # nobody needs indexes of an empty segment: a node may have thousands
@@ -323,9 +333,11 @@ class LogSegment:
 
     def note_batch(self, size: int, last_offset: int, max_timestamp: int) -> None:
         """Record a batch of `size` bytes at the end."""
-        offsets, largest = self._offsets, self._max_timestamp
+        offsets = self._offsets
+        largest = self._max_timestamp
         if offsets is None or largest is None:
-            offsets, largest = self.offsets, self.max_timestamp
+            offsets = self.offsets
+            largest = self.max_timestamp
         if max_timestamp > largest[0]:
             self._max_timestamp = largest = (max_timestamp, last_offset)
         if self._since_index > self.interval:
@@ -340,7 +352,9 @@ class LogSegment:
 
         Returns False if the caller must check that.
         """
-        offsets, first, largest = self._offsets, self._first_timestamp, self._max_timestamp
+        offsets = self._offsets
+        first = self._first_timestamp
+        largest = self._max_timestamp
         if (
             offsets is None
             or largest is None
@@ -396,7 +410,8 @@ class LogSegment:
 
         Raises Rejected(CORRUPT_MESSAGE), OSError.
         """
-        relative, damaged = offset - self.base, 0
+        relative = offset - self.base
+        damaged = 0
         while (walk := self._headers(*self.offsets.entry_before(relative))) is None:
             # Damaged entries lie together on disk. Without some of them the search only reads a little more.
             damaged = 2 * damaged or 1
@@ -428,9 +443,11 @@ class LogSegment:
         if self.written == 0:
             return self.base
         start = self._last_indexed_position()
-        next_offset, end = self.base, start
+        next_offset = self.base
+        end = start
         for position, head in batch_scan.headers(self.file(), start, self.written):
-            next_offset, end = head.next_offset, position + head.size
+            next_offset = head.next_offset
+            end = position + head.size
         if end != self.written:
             raise Rejected(ErrorCode.CORRUPT_MESSAGE, f"{self.log_path} ends within a batch.")
         return next_offset
@@ -443,7 +460,8 @@ class LogSegment:
 
     def _last_entry(self) -> OffsetIndex | None:
         """The end of the index file, with one entry or none; None if the whole file must be read."""
-        path, entry_bytes = self._path(file_names.INDEX), offset_index.ENTRY_BYTES
+        path = self._path(file_names.INDEX)
+        entry_bytes = offset_index.ENTRY_BYTES
         try:
             size = self._files.disk.size(path)
             if size == 0:

@@ -67,7 +67,8 @@ class OsFile:
 
     def _read_rest(self, data: bytes, size: int, offset: int) -> bytes:
         """Read the rest: a read may be short even within a file."""
-        parts, have = [data], len(data)
+        parts = [data]
+        have = len(data)
         while have < size and (more := os.pread(self._fd, size - have, offset + have)):
             parts.append(more)
             have += len(more)
@@ -111,7 +112,8 @@ class OsFile:
 
     def close(self) -> None:
         if self._fd >= 0:
-            fd, self._fd = self._fd, -1
+            fd = self._fd
+            self._fd = -1
             os.close(fd)
 
     def __del__(self) -> None:
@@ -133,7 +135,8 @@ class OsLock:
 
     def release(self) -> None:
         if self._fd >= 0:
-            fd, self._fd = self._fd, -1
+            fd = self._fd
+            self._fd = -1
             os.close(fd)
 
 

@@ -26,7 +26,8 @@ from kcli_server.log.producer_state_entry import (
 from kcli_server.log.transaction_verifications import PendingVerification, TransactionVerifications, out_of_order
 from kcli_server.log.txn_index import AbortedTxn
 
-ABORT, COMMIT = 0, 1
+ABORT = 0
+COMMIT = 1
 MAX_EPOCH = 32767
 _MARKER_KEY = Struct(">hh")  # version, type
 _MARKER_VALUE = Struct(">hi")  # version, coordinator epoch

@@ -50,12 +50,15 @@ def restore_recent_batches(segments: LogSegments, producers: ProducerStateManage
     lost, gets OUT_OF_ORDER_SEQUENCE_NUMBER after the restart, which librdkafka treats as fatal. The log is read
     backwards until every producer that may still retry has its last five batches.
     """
-    at, budget, turn = segments.floor(end - 1), RECALLED_ENTRIES, 0
+    at = segments.floor(end - 1)
+    budget = RECALLED_ENTRIES
+    turn = 0
     since_ms = producers.last_write_ms - RECALLED_MS
     try:
         while at >= 0 and budget > 0 and segments[at].base < end:
             segment = segments[at]
-            positions, stop = segment.offsets.positions, segment.written
+            positions = segment.offsets.positions
+            stop = segment.written
             # Batches at `end` or behind it may not be checked yet, and be damaged.
             last = segment.offsets.count_below(end - segment.base)
             while stop > 0 and budget > 0:
@@ -72,7 +75,8 @@ def restore_recent_batches(segments: LogSegments, producers: ProducerStateManage
                     turn = 0
                     yield
                 budget -= last - first + 1
-                last, stop = first, start
+                last = first
+                stop = start
             at -= 1
     except Rejected as damage:
         log.warning("Cannot restore the producers' batches before offset %d: %s", end, damage)

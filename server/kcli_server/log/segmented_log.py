@@ -79,18 +79,24 @@ class SegmentedLog:
         has_folder: bool = True,
     ) -> None:
         """`has_folder` says whether the folder exists; a log without records needs none."""
-        self.path, self.owner = path, context.owner
+        self.path = path
+        self.owner = context.owner
         self.topic, self.partition = file_names.partition_of(path)
-        self.topic_id, self.has_folder = topic_id, has_folder
-        self.epochs, self.producers = loaded.epochs, loaded.producers
-        self.log_start_offset, self.leo = loaded.log_start, loaded.leo
+        self.topic_id = topic_id
+        self.has_folder = has_folder
+        self.epochs = loaded.epochs
+        self.producers = loaded.producers
+        self.log_start_offset = loaded.log_start
+        self.leo = loaded.leo
         self.recovery_point = loaded.recovery_point
         self.hw = loaded.log_start  # as last reported; LogManager keeps it in a checkpoint
         self.failed = False
         # Called when reads get other results for another reason than an append: a new start or end, or a failure.
         self.on_change: Callable[[], None] | None = None
-        self.files, self.segments = context.files, loaded.segments
-        self._disk, self._jitter = self.files.disk, context.jitter
+        self.files = context.files
+        self.segments = loaded.segments
+        self._disk = self.files.disk
+        self._jitter = context.jitter
         self.epochs_file = LeaderEpochCheckpoint(self._disk, path, loaded.epochs)
         self._reader = LogReader(self.segments)
         self._active = self.segments.active
@@ -208,7 +214,8 @@ class SegmentedLog:
             if active.fits(last):
                 return
         try:  # the first access after a start reads from disk
-            first, entries = active.first_timestamp, len(active.offsets)
+            first = active.first_timestamp
+            entries = len(active.offsets)
         except OSError as error:
             self._fail(error)
         waited = max_timestamp - first if first >= 0 else timestamp_ms - active.created_ms

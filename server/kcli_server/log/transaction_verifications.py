@@ -30,11 +30,14 @@ class PendingVerification:
     __slots__ = ("epoch", "lowest_sequence", "starts_at_zero")
 
     def __init__(self, epoch: int, sequence: int, starts_at_zero: bool) -> None:
-        self.epoch, self.lowest_sequence, self.starts_at_zero = epoch, sequence, starts_at_zero
+        self.epoch = epoch
+        self.lowest_sequence = sequence
+        self.starts_at_zero = starts_at_zero
 
     def add_batch(self, epoch: int, sequence: int) -> None:
         if epoch > self.epoch or (epoch == self.epoch and sequence < self.lowest_sequence):
-            self.epoch, self.lowest_sequence = epoch, sequence
+            self.epoch = epoch
+            self.lowest_sequence = sequence
 
 
 class TransactionVerifications:
@@ -75,7 +78,8 @@ class TransactionVerifications:
 
         Raises Rejected(OUT_OF_ORDER_SEQUENCE_NUMBER).
         """
-        verification, sequence = self.by_producer.get(head.producer_id), head.base_sequence
+        verification = self.by_producer.get(head.producer_id)
+        sequence = head.base_sequence
         if verification is None or not head.attributes & TRANSACTIONAL:
             return
         if any(batch.base_sequence == sequence for batch in batches):

@@ -59,7 +59,8 @@ class TruncatableLog(SegmentedLog):
             lower = offset < self.log_start_offset
             self.log_start_offset = offset
             self._lower_recovery_point(offset, always=lower)
-            removed, interval = list(self.segments), self._settings.index_interval_bytes
+            removed = list(self.segments)
+            interval = self._settings.index_interval_bytes
             self._active = LogSegment(self.files, self.path, offset, 0, interval=interval, created_ms=timestamp_ms)
             self._active.reset_indexes()
             self._active.reset_txns()

@@ -60,7 +60,8 @@ class LogToTruncate(Protocol):
 
 class Truncation:
     def __init__(self, log: LogToTruncate, steps: Iterator[FilesToSync]) -> None:
-        self._log, self._steps = log, steps
+        self._log = log
+        self._steps = steps
         self._files_to_sync = NOTHING_TO_SYNC
         self._callbacks: list[Callable[[], None]] = []
 
@@ -104,7 +105,8 @@ class Truncation:
 
 def truncate_in_steps(log: LogToTruncate, removed: list[LogSegment]) -> Iterator[FilesToSync]:
     """Cut the last segment at the new end; `removed` are the segments behind it, which have left the log."""
-    disk, active = log.files.disk, log.segments.active
+    disk = log.files.disk
+    active = log.segments.active
     yield from _delete_segments(log, removed)
     if active.written < active.sent_up_to:
         yield from _copy_segment(log, active)
@@ -112,7 +114,8 @@ def truncate_in_steps(log: LogToTruncate, removed: list[LogSegment]) -> Iterator
         active.truncate()
     yield FilesToSync([active.log_path], [])  # else old batches could follow those that are written here next
     producer_snapshots.drop(disk, log.path, log.leo + 1)
-    first, producers = log.segments[0].base, ProducerStateManager()
+    first = log.segments[0].base
+    producers = ProducerStateManager()
     snapshots = [offset for offset in producer_snapshots.offsets(disk, log.path) if offset >= first]
     start = producer_snapshots.load(disk, log.path, snapshots, log.leo, producers) or 0
     for _ in producer_state_replay.restore_recent_batches(log.segments, producers, start):
@@ -129,7 +132,8 @@ def _copy_segment(log: LogToTruncate, segment: LogSegment) -> Iterator[FilesToSy
 
     Sockets hold pages of the old file: if it were cut in place, they would send zeros, and then other batches.
     """
-    disk, path = log.files.disk, segment.log_path + file_names.CLEANED  # removed after a crash
+    disk = log.files.disk
+    path = segment.log_path + file_names.CLEANED  # removed after a crash
     copy = disk.open(path, create=True)
     try:
         copy.truncate(0)

@@ -83,7 +83,8 @@ class StandardAuthorizer:
         """Whether there can be a resource of this type to which the principal may do this."""
         if self.allows(principal, host, operation, resource, ANY_NAME):
             return True
-        denials, permissions = list[Acl](), list[Acl]()
+        denials = list[Acl]()
+        permissions = list[Acl]()
         for by_resource in (self._literal, self._prefixed):
             for (type_, _), acls in by_resource.items():
                 for acl in acls if type_ == resource else ():

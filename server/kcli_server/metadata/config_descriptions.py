@@ -121,7 +121,18 @@ def describe_cluster_defaults(settings: BrokerSettings) -> list[DescribedConfig]
         is_secret = setting is None or setting.sensitive
         synonym = ConfigSynonym(name, None if is_secret else text, Source.DYNAMIC_DEFAULT_BROKER)
         if setting is None:
-            configs.append(DescribedConfig(name, None, synonym.source, True, True, (synonym,), 0, None))
+            configs.append(
+                DescribedConfig(
+                    name=name,
+                    value=None,
+                    source=synonym.source,
+                    read_only=True,
+                    sensitive=True,
+                    synonyms=(synonym,),
+                    type=0,
+                    documentation=None,
+                )
+            )
         else:
             read_only = setting.mode is Mode.READ_ONLY
             configs.append(_describe(setting, parse(setting, text), (synonym,), read_only=read_only))
@@ -135,7 +146,16 @@ def _describe_other_setting(settings: BrokerSettings, name: str) -> DescribedCon
     is_secret = setting is None or setting.sensitive
     synonyms = _synonyms(settings, tuple(dict.fromkeys((name, base))), sensitive=is_secret)
     if setting is None:
-        return DescribedConfig(name, None, synonyms[0].source, True, True, synonyms, 0, None)
+        return DescribedConfig(
+            name=name,
+            value=None,
+            source=synonyms[0].source,
+            read_only=True,
+            sensitive=True,
+            synonyms=synonyms,
+            type=0,
+            documentation=None,
+        )
     value = parse(setting, next(text for _, text in settings.layers(name)))
     return _describe(replace(setting, name=name), value, synonyms, read_only=name != base)
 
@@ -175,7 +195,16 @@ def describe_client_metrics(image: Image, name: str) -> list[DescribedConfig]:
 
 
 def describe_logger(name: str, level: str) -> DescribedConfig:
-    return DescribedConfig(name, level, Source.DYNAMIC_BROKER_LOGGER, False, False, (), 0, "")
+    return DescribedConfig(
+        name=name,
+        value=level,
+        source=Source.DYNAMIC_BROKER_LOGGER,
+        read_only=False,
+        sensitive=False,
+        synonyms=(),
+        type=0,
+        documentation="",
+    )
 
 
 def _describe_table(
@@ -205,14 +234,14 @@ def _describe(
     setting: Setting, value: Value, synonyms: tuple[ConfigSynonym, ...], *, read_only: bool
 ) -> DescribedConfig:
     return DescribedConfig(
-        setting.name,
-        None if setting.sensitive else text_of(value),
-        synonyms[0].source if synonyms else Source.DEFAULT,
-        read_only,
-        setting.sensitive,
-        synonyms,
-        setting.type,
-        setting.doc,
+        name=setting.name,
+        value=None if setting.sensitive else text_of(value),
+        source=synonyms[0].source if synonyms else Source.DEFAULT,
+        read_only=read_only,
+        sensitive=setting.sensitive,
+        synonyms=synonyms,
+        type=setting.type,
+        documentation=setting.doc,
     )
 
 

@@ -25,9 +25,11 @@ THREAD_POOLS = (
     *("background.threads", "num.io.threads", "num.network.threads", "num.recovery.threads.per.data.dir"),
     "num.replica.fetchers",
 )
-CLEANERS, REPORTERS = "log.cleaner.threads", "metric.reporters"
+CLEANERS = "log.cleaner.threads"
+REPORTERS = "metric.reporters"
 CONNECTION_LIMITS = ("max.connections", "max.connection.creation.rate")  # at 0, no client could change them back
-RETENTION_MS, LOCAL_RETENTION_MS = "log.retention.ms", "log.local.retention.ms"
+RETENTION_MS = "log.retention.ms"
+LOCAL_RETENTION_MS = "log.local.retention.ms"
 FIXED_SETTINGS = {
     "config.providers": "config providers are fixed at startup",
     "listeners": "listeners are fixed at startup",
@@ -116,13 +118,15 @@ def _connection_limits(settings: BrokerSettings) -> Iterator[tuple[str, str]]:
 def _component_errors(current: BrokerSettings, new: BrokerSettings) -> Iterator[str]:
     """The errors of the broker's components that would have to change."""
     for name in THREAD_POOLS:
-        old_count, count = _number(current, name), _number(new, name)
+        old_count = _number(current, name)
+        count = _number(new, name)
         error = f"Dynamic thread count update validation failed for {name}={count}, value should"
         if count < old_count // 2:
             yield f"{error} be at least half the current value {old_count}"
         elif count > old_count * 2:
             yield f"{error} not be greater than double the current value {old_count}"
-    old_count, count = _number(current, CLEANERS), _number(new, CLEANERS)
+    old_count = _number(current, CLEANERS)
+    count = _number(new, CLEANERS)
     if count != old_count and count < 1:
         yield "Log cleaner threads should be at least 1"
     elif count < old_count // 2:
@@ -159,7 +163,8 @@ def _security_protocols(settings: BrokerSettings) -> dict[str, str]:
 
 def _retention_errors(new: BrokerSettings) -> Iterator[str]:
     """The local retention of tiered segments cannot be longer than the whole retention."""
-    local_ms, retention_ms = _number(new, LOCAL_RETENTION_MS), _retention_ms(new)
+    local_ms = _number(new, LOCAL_RETENTION_MS)
+    retention_ms = _retention_ms(new)
     if retention_ms == -1 or local_ms == -2:
         return
     error = None

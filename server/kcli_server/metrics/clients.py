@@ -34,7 +34,8 @@ def of_log_ins(
     for outcome, help_ in OUTCOMES.items():
         rows: list[tuple[Tags, int]] = []
         for listener in listeners:
-            name, count = listener.name, broker.request_metrics.log_ins[listener.name, outcome]
+            name = listener.name
+            count = broker.request_metrics.log_ins[listener.name, outcome]
             if outcome is LoginOutcome.FAILED:
                 count += sum(registry.failed_handshakes[name] for registry in registries)
             elif outcome is LoginOutcome.SUCCEEDED and listener.protocol == "SSL":

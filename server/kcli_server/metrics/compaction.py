@@ -21,7 +21,8 @@ def metrics(logs: LogManager) -> Iterator[Metric]:
         "Milliseconds since the last check for logs to compact.",
         cleaner.ms_since_check,
     )
-    partitions, size = Counter[str](), Counter[str]()
+    partitions = Counter[str]()
+    size = Counter[str]()
     for log in logs:
         if cleaner.has_given_up(log):
             path = logs.dir_of(log).path

@@ -15,11 +15,17 @@ from kcli_server.metrics.metric import NO_TAGS, Metric, counter, gauge
 from kcli_server.metrics.rates import Rates
 from kcli_server.quorum.metadata_quorum import MetadataQuorum
 
-CONTROLLER, STATS = "kafka.controller:type=KafkaController", "kafka.controller:type=ControllerStats"
-RAFT, CHANNEL = "kafka.server:type=raft-metrics", "kafka.server:type=raft-channel-metrics"
+CONTROLLER = "kafka.controller:type=KafkaController"
+STATS = "kafka.controller:type=ControllerStats"
+RAFT = "kafka.server:type=raft-metrics"
+CHANNEL = "kafka.server:type=raft-channel-metrics"
 METADATA = "kafka.server:type=broker-metadata-metrics"
 NO_ERRORS = "Always 0: a node that cannot read or apply its metadata shuts down."
-FENCED, LEAVING, ACTIVE = 10, 20, 30  # values of BrokerRegistrationState
+# The values of BrokerRegistrationState.
+FENCED = 10
+LEAVING = 20
+ACTIVE = 30
+
 A_PORTION = 2_000
 
 
@@ -119,11 +125,13 @@ def _of_cluster(image: Image) -> Iterator[Metric | None]:
 
 
 def of_quorum(quorum: MetadataQuorum, controller: ActiveController, rates: Rates, now_ms: int) -> Iterator[Metric]:
-    core, traffic = quorum.core, quorum.traffic
+    core = quorum.core
+    traffic = quorum.traffic
     end = core.log.end_offset
     rate = rates.per_second("metadata records", end, now_ms)
     commits = controller.commits.summary(controller.appends, now_ms)
-    leader, voted = core.leader_id, core.voted
+    leader = core.leader_id
+    voted = core.voted
     for attribute, help_, value in (
         (
             "current-leader",

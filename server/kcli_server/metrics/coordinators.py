@@ -11,8 +11,10 @@ from kcli_server.metrics.metric import COUNT, Metric, counter, gauge
 from kcli_server.txn.transaction_metadata import TransactionState as TxnState
 
 CLASSIC = "kafka.coordinator.group:type=GroupMetadataManager"
-GROUPS, TRANSACTIONS = "kafka.server:type=group-coordinator-metrics", "kcli:type=Transactions"
-DEAD_LETTERS, SHARES = "kafka.server:type=ShareGroupMetrics,name=DeadLetterQueue", "kcli:type=ShareGroups"
+GROUPS = "kafka.server:type=group-coordinator-metrics"
+TRANSACTIONS = "kcli:type=Transactions"
+DEAD_LETTERS = "kafka.server:type=ShareGroupMetrics,name=DeadLetterQueue"
+SHARES = "kcli:type=ShareGroups"
 PROTOCOLS = ("classic", "consumer", "share", "streams")
 DESCRIPTIONS = "streams-group-topology-description"
 STATES = {  # of groups, for each protocol
@@ -26,7 +28,10 @@ A_PORTION = 1_000
 
 
 def of_groups(broker: Broker) -> Iterator[Metric | None]:
-    states, members, offsets, visited = Counter[tuple[str, str]](), Counter[str](), 0, 0
+    states = Counter[tuple[str, str]]()
+    members = Counter[str]()
+    offsets = 0
+    visited = 0
     for shard in broker.group_coordinator:
         for group in list(shard.core.groups.values()):
             states[group.group_type, group.state_name] += 1
@@ -82,7 +87,9 @@ def of_dead_letters(broker: Broker) -> Iterator[Metric]:
 
 
 def of_transactions(broker: Broker) -> Iterator[Metric | None]:
-    states, oldest_ms, visited = Counter[str](), None, 0
+    states = Counter[str]()
+    oldest_ms = None
+    visited = 0
     for shard in broker.txn_coordinator.shards:
         for _, txn in list(shard.core.list_transactions()):
             states[txn.state.label] += 1

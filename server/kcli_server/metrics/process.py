@@ -12,7 +12,8 @@ from kcli_server.metrics.rates import Rates
 from kcli_server.model.duration_histogram import summary
 from kcli_server.net.connection_registry import ConnectionRegistry
 
-SERVER, SOCKETS = "kafka.server:type=KafkaServer", "kafka.server:type=socket-server-metrics"
+SERVER = "kafka.server:type=KafkaServer"
+SOCKETS = "kafka.server:type=socket-server-metrics"
 VERSION = "4.4.0"  # the version of Apache Kafka that this broker is compatible with
 THREAD: Tags = (("networkProcessor", "0"),)  # there is one event loop
 MAX_CLIENT_KINDS = 100  # the rarer ones are counted together as OTHER

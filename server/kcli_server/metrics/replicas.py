@@ -11,7 +11,9 @@ from kcli_server.broker.partitions.partition import Partition
 from kcli_server.metadata.image import Image
 from kcli_server.metrics.metric import Metric, Tags, Value, counter, gauge
 
-MANAGER, PARTITION, LOG = "kafka.server:type=ReplicaManager", "kafka.cluster:type=Partition", "kafka.log:type=Log"
+MANAGER = "kafka.server:type=ReplicaManager"
+PARTITION = "kafka.cluster:type=Partition"
+LOG = "kafka.log:type=Log"
 LOGS = "kafka.log:type=LogManager"
 A_PORTION = 1_000
 
@@ -25,7 +27,8 @@ class _Totals:
 
     def add(self, partition: Partition, image: Image) -> None:
         self.producers += len(partition.log.producers)
-        leader, follower = partition.leader, partition.follower
+        leader = partition.leader
+        follower = partition.follower
         if leader is not None:
             self.leads += 1
             self.under_replicated += under_replicated(partition)
@@ -52,13 +55,16 @@ def at_min_isr(partition: Partition) -> int:
 
 
 def metrics(broker: Broker) -> Iterator[Metric | None]:
-    partitions, totals, tags = list(broker.replica_manager), _Totals(), list[Tags]()
+    partitions = list(broker.replica_manager)
+    totals = _Totals()
+    tags = list[Tags]()
     for number, partition in enumerate(partitions, 1):
         totals.add(partition, broker.image)
         tags.append((("topic", partition.topic), ("partition", str(partition.index))))
         if number % A_PORTION == 0:
             yield None
-    changes, logs = broker.replica_manager.isr_changes, broker.logs
+    changes = broker.replica_manager.isr_changes
+    logs = broker.logs
     offline = sum(1 for log in logs if log.failed)
     yield gauge(f"{MANAGER},name=LeaderCount", "Partitions that this broker leads.", totals.leads)
     yield gauge(f"{MANAGER},name=PartitionCount", "Partitions with a replica on this broker.", len(partitions))

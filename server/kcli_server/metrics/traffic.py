@@ -10,7 +10,8 @@ from kcli_server.broker.request_metrics import FETCH_CONSUMER, FETCH_FOLLOWER, A
 from kcli_server.metrics.metric import COUNT, NO_TAGS, Metric, Rows, Tags, counter, gauge
 from kcli_server.model.duration_histogram import DurationHistogram, DurationSummary, summary
 
-TOPICS, REQUESTS = "kafka.server:type=BrokerTopicMetrics", "kafka.network:type=RequestMetrics"
+TOPICS = "kafka.server:type=BrokerTopicMetrics"
+REQUESTS = "kafka.network:type=RequestMetrics"
 OF_TOPICS = (
     ("MessagesInPerSec", "messages_in", "Records produced."),
     ("BytesInPerSec", "bytes_in", "Bytes produced."),
@@ -47,7 +48,8 @@ TIMES = (
 
 def of_topics(broker: Broker) -> Iterator[Metric]:
     traffic = broker.replica_manager.topic_stats
-    total, topics = traffic.total, list(traffic)
+    total = traffic.total
+    topics = list(traffic)
     for name, field, help_ in OF_TOPICS:
         value = attrgetter(field)
         rows: list[tuple[Tags, int]] = [(NO_TAGS, value(total))]
@@ -82,7 +84,8 @@ def of_requests(broker: Broker, delays_ms: list[float]) -> Iterator[Metric]:
     queue.
     """
     requests = [(title, version, served) for name, version, served in broker.request_metrics for title in titles(name)]
-    versions, errors = Counter[tuple[str, int]](), Counter[tuple[str, str]]()
+    versions = Counter[tuple[str, int]]()
+    errors = Counter[tuple[str, str]]()
     for title, version, served in requests:
         versions[title, version] += served.count
         errors[title, "NONE"] += served.count - served.failed

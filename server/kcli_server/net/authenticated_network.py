@@ -18,7 +18,10 @@ from kcli_server.net.node_client import NodeConnection, Unreachable
 from kcli_server.ports import Listening, Network, Tls
 from kcli_server.security.listener_access import NodeLogin
 
-HANDSHAKE_VERSION, AUTHENTICATE_VERSION = 1, 1  # supported since Kafka 2.2
+# Supported since Kafka 2.2.
+HANDSHAKE_VERSION = 1
+AUTHENTICATE_VERSION = 1
+
 USED_LIFETIME = 0.85  # of a log-in; then the connection is closed, and the next request opens another one
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
@@ -28,7 +31,8 @@ class AuthenticatedNetwork:
     """The Network port, around another one. Each connection that it makes is a `NodeConnection`."""
 
     def __init__(self, network: Network, way: NodeLogin) -> None:
-        self._network, self._way = network, way
+        self._network = network
+        self._way = way
 
     async def listen(
         self, make: Callable[[], asyncio.BaseProtocol], host: str, port: int, tls: Tls | None = None
@@ -59,7 +63,8 @@ class AuthenticatedNetwork:
         assert isinstance(handshake, SaslHandshakeResponse)
         if handshake.error_code != ErrorCode.NONE:
             raise SecurityError(f"it supports {', '.join(handshake.mechanisms) or 'no mechanism'}, but not {mechanism}")
-        conversation, challenge = login.conversation(mechanism, self._way.options, self._way.settings, host), b""
+        conversation = login.conversation(mechanism, self._way.options, self._way.settings, host)
+        challenge = b""
         while True:
             # In a thread, as salting a password takes long on purpose.
             message = await connection.loop.run_in_executor(None, _next, conversation, challenge)

@@ -46,7 +46,8 @@ class ConnectionRegistry:
 
         That is 0 unless the address connects more often than its quota allows.
         """
-        self._limits, self._seconds_to_hold = limits, seconds_to_hold
+        self._limits = limits
+        self._seconds_to_hold = seconds_to_hold
         self._idle_sweeps: dict[RegisteredConnection, int] = {}  # how many sweeps found it idle
         self._waiting: dict[RegisteredConnection, asyncio.Future[bool]] = {}  # for admission, oldest first
         self._protected: set[RegisteredConnection] = set()
@@ -58,7 +59,8 @@ class ConnectionRegistry:
         self._reserved_bytes = 0
         self._waiting_for_memory: dict[RegisteredConnection, None] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._complaints, self._complaint_second = 0, -1
+        self._complaints = 0
+        self._complaint_second = -1
 
     def __len__(self) -> int:
         return len(self._idle_sweeps)
@@ -92,7 +94,8 @@ class ConnectionRegistry:
 
         protected  `max.connections` does not apply to its listener; another connection is closed instead
         """
-        limits, name = self.limits, connection.listener
+        limits = self.limits
+        name = connection.listener
         if len(self._idle_sweeps) + len(self._waiting) >= limits.connections_with_files and not protected:
             why = f"its {limits.connections_with_files} connections exhaust the open file limit (ulimit -n)"
             self.complain(f"rejected a connection from {connection.host}: {why}")
@@ -147,7 +150,8 @@ class ConnectionRegistry:
 
     def _close_excess(self) -> None:
         """Close connections beyond `max.connections`, those first that are idle longest, but none of other brokers."""
-        excess, limit = len(self._idle_sweeps) - self._limits.max_connections, self._limits.max_connections
+        excess = len(self._idle_sweeps) - self._limits.max_connections
+        limit = self._limits.max_connections
         if excess > 0:
             closing = sorted(
                 self._idle_sweeps.keys() - self._protected, key=self._idle_sweeps.__getitem__, reverse=True
@@ -165,7 +169,8 @@ class ConnectionRegistry:
 
     def seconds_to_wait(self, connection: RegisteredConnection) -> float:
         """How long a new connection has to wait for its first answer, by `max.connection.creation.rate`."""
-        limits, now_s = self.limits, asyncio.get_running_loop().time()
+        limits = self.limits
+        now_s = asyncio.get_running_loop().time()
         listener_rate = limits.max_connection_creation_rate_of_listener.get(connection.listener, INT_MAX)
         wait_s = self._rate_limiter.seconds_to_wait(connection.listener, listener_rate, now_s)
         if connection in self._protected:
@@ -207,7 +212,8 @@ class ConnectionRegistry:
         self._reserved_bytes -= size
         assert self._reserved_bytes >= 0
         if self._waiting_for_memory and size:
-            waiting, self._waiting_for_memory = self._waiting_for_memory, {}
+            waiting = self._waiting_for_memory
+            self._waiting_for_memory = {}
             for connection in waiting:
                 connection.resume()
 
@@ -221,7 +227,8 @@ class ConnectionRegistry:
         if second != self._complaint_second:
             if self._complaints > COMPLAINTS_PER_SECOND:
                 log.warning("and %d more such lines", self._complaints - COMPLAINTS_PER_SECOND)
-            self._complaints, self._complaint_second = 0, second
+            self._complaints = 0
+            self._complaint_second = second
         self._complaints += 1
         if self._complaints <= COMPLAINTS_PER_SECOND:
             log.warning("%s", line)

@@ -215,7 +215,8 @@ class NodeClient:
             raise Unreachable(f"{self} refuses connections", refused=True) from e
         except (OSError, TimeoutError) as e:
             raise Unreachable(f"{self} cannot be reached: {str(e) or 'no answer'}") from e
-        self._connection, self._failures = connection, 0
+        self._connection = connection
+        self._failures = 0
         return connection
 
     async def _introduce(self, connection: "NodeConnection") -> None:
@@ -295,7 +296,8 @@ class NodeConnection(asyncio.BufferedProtocol):
     def close(self, reason: str) -> None:
         """Close the connection. Requests that wait fail with this reason."""
         if not self.lost:
-            self.lost, self._reason = True, reason
+            self.lost = True
+            self._reason = reason
             if self._transport is not None:
                 self._transport.abort()
             self._fail()
@@ -362,9 +364,13 @@ class NodeConnection(asyncio.BufferedProtocol):
             return
         usual = self._limits.receive_bytes
         buffer = bytearray(usual if need <= usual // 2 else need + usual)
-        fresh, rest = memoryview(buffer), self._end - self._start
+        fresh = memoryview(buffer)
+        rest = self._end - self._start
         fresh[:rest] = self._view[self._start : self._end]
-        self._buffer, self._view, self._start, self._end = buffer, fresh, 0, rest
+        self._buffer = buffer
+        self._view = fresh
+        self._start = 0
+        self._end = rest
 
     def _receive_response(self, frame: memoryview) -> None:
         if not self._pending:
@@ -409,7 +415,8 @@ class NodeConnection(asyncio.BufferedProtocol):
         return True
 
     def _fail(self) -> None:
-        pending, self._pending = self._pending, deque()
+        pending = self._pending
+        self._pending = deque()
         for _, _, _, future, _ in pending:
             if not future.done():
                 future.set_exception(Unreachable(self._reason, sent=True))

@@ -30,10 +30,13 @@ class TlsServer:
 
     def __init__(self, sockets: Sequence[socket.socket], make: Callable[[], asyncio.BaseProtocol], tls: Tls) -> None:
         self.port = int(sockets[0].getsockname()[1])
-        self._sockets, self._make, self._tls = sockets, make, tls
+        self._sockets = sockets
+        self._make = make
+        self._tls = tls
         self._loop = asyncio.get_running_loop()
         self._handshakes: dict[asyncio.Task[None], None] = {}  # the oldest first
-        self._closed, self._loop_turns = False, LoopTurns()
+        self._closed = False
+        self._loop_turns = LoopTurns()
         for listening in sockets:
             listening.setblocking(False)
             self._watch(listening)

@@ -127,7 +127,8 @@ def _read_metadata(
     config: NodeConfig, log: PartitionLog, snapshots: Snapshots, ids: list[SnapshotId]
 ) -> tuple[Image, VoterHistory]:
     """The image of the latest snapshot, and the voters of the whole log. Raises Rejected: no voter is known."""
-    image, history = Image(), VoterHistory(_configured(config))
+    image = Image()
+    history = VoterHistory(_configured(config))
     if ids:
         image = _load_snapshot(snapshots.read(ids[-1]), ids[-1], history)
     _read_controls(log, history)

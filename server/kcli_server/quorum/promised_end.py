@@ -21,7 +21,8 @@ PROMISED_END = "promised-end"
 
 class PromisedEnd:
     def __init__(self, disk: Disk, folder: str) -> None:
-        self._disk, self._path = disk, f"{folder}/{PROMISED_END}"
+        self._disk = disk
+        self._path = f"{folder}/{PROMISED_END}"
         self._file: File | None = None
 
     def read(self) -> OffsetAndEpoch:

@@ -61,7 +61,8 @@ class QuorumWarnings:
         if registered is None or registered.key == self._me:
             self._said.pop("directory", None)
             return
-        voter, own = uuid_text(registered.key.directory_id), uuid_text(self._me.directory_id)
+        voter = uuid_text(registered.key.directory_id)
+        own = uuid_text(self._me.directory_id)
         self._say(
             "directory",
             f"The voter {self._me.id} of this quorum has the directory {voter}, but this node has {own}: it was "

@@ -23,8 +23,11 @@ Address = tuple[str, int, bool]  # host, port, whether for fetches
 class RaftPeers:
     def __init__(self, network: Network, cluster_id: str, node_id: int, timeout_ms: int, on_event: OnEvent) -> None:
         """`timeout_ms` is controller.quorum.request.timeout.ms."""
-        self._network, self._cluster_id = network, cluster_id
-        self._client_id, self._timeout_ms, self._on_event = f"raft-client-{node_id}", timeout_ms, on_event
+        self._network = network
+        self._cluster_id = cluster_id
+        self._client_id = f"raft-client-{node_id}"
+        self._timeout_ms = timeout_ms
+        self._on_event = on_event
         self._connections: dict[Address, NodeClient] = {}
         self.traffic = NodeTraffic()
         self._tasks: set[asyncio.Task[None]] = set()

@@ -39,7 +39,8 @@ class FetchSessionHandler:
 
     def __init__(self) -> None:
         self.partitions: dict[TopicIdPartition, FetchPartition] = {}
-        self._id, self._epoch = NO_SESSION, FIRST_EPOCH
+        self._id = NO_SESSION
+        self._epoch = FIRST_EPOCH
         self._new: dict[TopicIdPartition, None] = {}  # the leader does not know them yet
         self._changed: dict[TopicIdPartition, None] = {}
         self._forgotten: dict[TopicIdPartition, None] = {}
@@ -71,12 +72,16 @@ class FetchSessionHandler:
     def request(self) -> SessionRequest:
         """The next request. It has all changes up to now; a partition that does not change is not named again."""
         if self._epoch == FIRST_EPOCH:
-            self._new, self._changed, self._forgotten = dict.fromkeys(self.partitions), {}, {}
+            self._new = dict.fromkeys(self.partitions)
+            self._changed = {}
+            self._forgotten = {}
         named = list(islice(self._new, NEW_A_REQUEST if self._has_session else None))
         for key in named:
             del self._new[key]
-        changed, self._changed = [*self._changed, *named], {}
-        forgotten, self._forgotten = self._forgotten, {}
+        changed = [*self._changed, *named]
+        self._changed = {}
+        forgotten = self._forgotten
+        self._forgotten = {}
         return SessionRequest(self._id, self._epoch, _topics(self.partitions, changed), _forgotten_topics(forgotten))
 
     def on_response(self, response: FetchResponse) -> bool:
@@ -86,7 +91,8 @@ class FetchSessionHandler:
             return False
         self._has_session = response.session_id != NO_SESSION
         if not self._has_session:
-            self._id, self._epoch = NO_SESSION, FIRST_EPOCH
+            self._id = NO_SESSION
+            self._epoch = FIRST_EPOCH
         else:
             self._id = response.session_id
             self.next_epoch()

@@ -23,7 +23,8 @@ from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, PartitionData
 
 NO_SESSION = 0
-FIRST_EPOCH, FINAL_EPOCH = 0, -1
+FIRST_EPOCH = 0
+FINAL_EPOCH = -1
 EVICTABLE_AFTER_MS = 120_000
 MAX_PARTITIONS = 100_000  # in one session; a request for more gets full answers
 INT_MAX = 2**31 - 1
@@ -210,7 +211,8 @@ class FetchPlan:
 
     def without(self, topics: Container[str | UUID], *, by_id: bool) -> "FetchPlan":
         """The same, with the partitions of these topics refused."""
-        rows, refused = list[SessionPartition](), list[SessionPartition]()
+        rows = list[SessionPartition]()
+        refused = list[SessionPartition]()
         for row in self.partitions:
             (refused if (row.topic_id if by_id else row.topic) in topics else rows).append(row)
         return FetchPlan(rows, self.session, self.full, self.next_epoch, refused)

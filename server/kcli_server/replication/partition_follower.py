@@ -106,7 +106,9 @@ class PartitionFollower:
 
     def __init__(self, epoch: LeaderEpoch, log: ReplicaLog, hw: int) -> None:
         assert hw <= log.leo
-        self.epoch, self.hw, self._log = epoch, hw, log
+        self.epoch = epoch
+        self.hw = hw
+        self._log = log
         self.leader_hw = hw  # as last reported by the leader
         # The high watermark and the log start from the response that is being appended.
         self._reported = (hw, log.log_start_offset)

@@ -89,10 +89,15 @@ class PartitionLeader:
     ) -> None:
         assert node in isr
         assert 0 <= hw <= leo
-        self.node, self.epoch, self.isr = node, epoch, isr
-        self.leo, self.hw, self.partition_epoch = leo, hw, partition_epoch
+        self.node = node
+        self.epoch = epoch
+        self.isr = isr
+        self.leo = leo
+        self.hw = hw
+        self.partition_epoch = partition_epoch
         self.epoch_start = leo
-        self._wanted_min_isr, self.max_lag_ms = min_isr, max_lag_ms
+        self._wanted_min_isr = min_isr
+        self.max_lag_ms = max_lag_ms
         self._proposed: frozenset[NodeId] | None = None
         self._sent = False  # an unsent proposal can still be extended
         self._followers = {r: _Follower(caught_up_ms=now_ms if r in isr else 0) for r in replicas if r != node}
@@ -199,7 +204,10 @@ class PartitionLeader:
             return ()
         former = self._followers
         self._followers = {r: former.get(r) or _Follower(caught_up_ms=now_ms) for r in replicas if r != self.node}
-        self.isr, self.partition_epoch, self._proposed, self._sent = isr, partition_epoch, None, False
+        self.isr = isr
+        self.partition_epoch = partition_epoch
+        self._proposed = None
+        self._sent = False
         self._update_isr_state()
         return self._advance_hw()
 
@@ -213,7 +221,8 @@ class PartitionLeader:
 
     def proposal_refused(self) -> tuple[Effect, ...]:
         """The controller certainly did not commit the proposal; a lost response is no refusal."""
-        self._proposed, self._sent = None, False
+        self._proposed = None
+        self._sent = False
         self._update_isr_state()
         return self._advance_hw()
 

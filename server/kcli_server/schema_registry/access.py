@@ -122,7 +122,8 @@ class RegistryAccess:
         """An unknown user takes as long as a wrong password. Raises LoginRefused if the password is empty."""
         credentials = ScramCredentials(self._broker)
         credential = credentials.credential(mechanism, user, token=False)
-        quick_hash, algorithm = hmac.digest(credential.salt, password, "sha256"), scram.MECHANISMS[mechanism]
+        quick_hash = hmac.digest(credential.salt, password, "sha256")
+        algorithm = scram.MECHANISMS[mechanism]
         if hmac.compare_digest(self._logins.get(credential, b""), quick_hash):
             return True
         salting = partial(hashlib.pbkdf2_hmac, algorithm, password, credential.salt, credential.iterations)
@@ -164,7 +165,8 @@ def _certified_user(listener: ListenerAccess, certificate: bytes) -> str:
 
 def _protecting_listener(broker: Broker) -> ListenerAccess | None:
     """None: it is a PLAINTEXT listener."""
-    config, security = broker.config, broker.listener_security
+    config = broker.config
+    security = broker.listener_security
     names = [listener.name for listener in config.listeners if listener.name not in config.controller_listener_names]
     if chosen_name := config.word(SETTING).upper():
         if chosen_name not in names:

@@ -28,14 +28,17 @@ class GivenIds:
     """
 
     def __init__(self, disk: Disk, workers: Workers, folder: str) -> None:
-        self._disk, self._workers, self._path = disk, workers, f"{folder}/{FILE}"
+        self._disk = disk
+        self._workers = workers
+        self._path = f"{folder}/{FILE}"
         self._topic_id: str | None = None
         self.highest: dict[str, int] = {}
         self.lost: dict[str, int] = {}
         try:
             if disk.exists(self._path):
                 fields = Fields.parse(disk.read(self._path), FILE)
-                self.highest, self.lost = fields.number_map("highestIds"), fields.number_map("lostIds")
+                self.highest = fields.number_map("highestIds")
+                self.lost = fields.number_map("lostIds")
                 self._topic_id = fields.text("topicId")
         except (OSError, Malformed) as error:
             logger.warning("%s cannot be read, and will be rewritten: %s", self._path, error)
@@ -63,7 +66,9 @@ class GivenIds:
 
     def forget(self) -> None:
         """Let the ids of the next topic begin at 1."""
-        self._topic_id, self.highest, self.lost = None, {}, {}
+        self._topic_id = None
+        self.highest = {}
+        self.lost = {}
 
     async def save(self) -> None:
         """Write the file, if something has changed."""

@@ -65,7 +65,8 @@ class SchemasTopic:
 
     def __init__(self, broker: Broker) -> None:
         self._broker = broker
-        network, address_of = broker.listener_security.between_brokers, broker.metadata.address_of
+        network = broker.listener_security.between_brokers
+        address_of = broker.metadata.address_of
         # A request that waits for replicas or for new records must not delay the others.
         self._reads, self._writes, self._waits = (
             BrokerConnections(network, f"broker-{broker.node_id}-schemas", address_of) for _ in range(3)
@@ -146,7 +147,8 @@ class SchemasTopic:
             end_offset = await reader.offset(LATEST)
             if topic.topic_id != self._topic_id:
                 self._given_ids.note_topic(uuid_text(topic.topic_id))
-                self._topic_id, self._awaited = topic.topic_id, None
+                self._topic_id = topic.topic_id
+                self._awaited = None
                 self._start_anew()
             elif end_offset < self._end_offset or self._has_loaded_too_long():
                 self._start_anew()
@@ -209,7 +211,8 @@ class SchemasTopic:
         if topic is None or topic.topic_id != self._topic_id:
             raise Rejected(ErrorCode.UNKNOWN_TOPIC_ID, "It was deleted")
         self._check_compacted()
-        producer_id, timestamp_ms = FIRST_PRODUCER_ID + self._end_of_last_decision, self._broker.clock.timestamp_ms()
+        producer_id = FIRST_PRODUCER_ID + self._end_of_last_decision
+        timestamp_ms = self._broker.clock.timestamp_ms()
         entries = self.state.completed(entries)
         records = [batch.Record(0, timestamp_ms, key, value) for key, value in entries]
         data = build.build(records, producer_id=producer_id, producer_epoch=0, base_sequence=0)

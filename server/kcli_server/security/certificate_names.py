@@ -42,7 +42,8 @@ def _attribute(der: bytes, start: int, end: int) -> str:
 
 def _content(der: bytes, start: int, end: int) -> tuple[int, int]:
     """Start and end of the content of the DER value at `start`. A value has a tag, a length, and that many bytes."""
-    length, at = der[start + 1], start + 2
+    length = der[start + 1]
+    at = start + 2
     if length & 0x80:
         at += length & 0x7F
         length = int.from_bytes(der[start + 2 : at])
@@ -57,7 +58,8 @@ def _parts(der: bytes, start: int, end: int) -> Iterator[tuple[int, int]]:
 
 
 def _dotted(oid: bytes) -> str:
-    numbers, number = list[int](), 0
+    numbers = list[int]()
+    number = 0
     for byte in oid:
         number = number << 7 | byte & 0x7F
         if not byte & 0x80:

@@ -41,7 +41,8 @@ class Rule(NamedTuple):
 class KerberosNames:
     def __init__(self, rules: Sequence[str], realm: str) -> None:
         """Parse the rules; `realm` is the default realm. Raises SecurityError."""
-        self._realm, self._rules = realm, [_rule(text.strip()) for text in rules]
+        self._realm = realm
+        self._rules = [_rule(text.strip()) for text in rules]
 
     def user_name(self, principal: str) -> str | None:
         """None: no rule matches, or the name by the first that does still has a `/` or `@`."""
@@ -85,4 +86,12 @@ def _rule(text: str) -> Rule:
         )
     except ValueError as error:
         raise SecurityError(f"sasl.kerberos.principal.to.local.rules: invalid pattern in {text}: {error}") from error
-    return Rule(int(parts or 0), form or "", condition_pattern, old_pattern, new or "", 0 if is_global else 1, case)
+    return Rule(
+        parts=int(parts or 0),
+        form=form or "",
+        condition=condition_pattern,
+        old=old_pattern,
+        new=new or "",
+        times=0 if is_global else 1,
+        case=case,
+    )

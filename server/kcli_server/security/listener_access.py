@@ -24,7 +24,8 @@ from kcli_server.security.kerberos_names import KerberosNames
 from kcli_server.security.sasl_mechanisms import KerberosAccess
 
 Texts = Mapping[str, str]
-PREFIX, SECTION = "listener.name.", "KafkaServer"
+PREFIX = "listener.name."
+SECTION = "KafkaServer"
 MECHANISMS = "sasl.enabled.mechanisms"
 FILE_REFRESH_S = 1.0
 USER = "user_"  # before the names of accounts in PLAIN's JAAS entry
@@ -33,13 +34,18 @@ USER = "user_"  # before the names of accounts in PLAIN's JAAS entry
 VALIDATOR = "sasl.server.callback.handler.class"
 # Kafka's own classes, which are implemented here. Their package differs by version; other classes with these names may
 # do more.
-SIGNED, KAFKAS = "OAuthBearerValidatorCallbackHandler", "org.apache.kafka."
+SIGNED = "OAuthBearerValidatorCallbackHandler"
+KAFKAS = "org.apache.kafka."
 KNOWN = (SIGNED, "OAuthBearerLoginCallbackHandler", "OAuthBearerUnsecuredValidatorCallbackHandler",
          "OAuthBearerUnsecuredLoginCallbackHandler")  # fmt: skip
-JWT_VALIDATOR, JWT_VALIDATORS = "sasl.oauthbearer.jwt.validator.class", ("DefaultJwtValidator", "BrokerJwtValidator")
-AUDIENCE, ANY_AUDIENCE = "sasl.oauthbearer.expected.audience", "sasl.oauthbearer.allow.unverified.audience"
-ISSUER, ANY_ISSUER = "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"
-TRUST_MANAGER, STANDARD_TRUST = "ssl.trustmanager.algorithm", ("pkix", "sunpkix", "sunx509", "x509", "x.509")
+JWT_VALIDATOR = "sasl.oauthbearer.jwt.validator.class"
+JWT_VALIDATORS = ("DefaultJwtValidator", "BrokerJwtValidator")
+AUDIENCE = "sasl.oauthbearer.expected.audience"
+ANY_AUDIENCE = "sasl.oauthbearer.allow.unverified.audience"
+ISSUER = "sasl.oauthbearer.expected.issuer"
+ANY_ISSUER = "sasl.oauthbearer.allow.unverified.issuer"
+TRUST_MANAGER = "ssl.trustmanager.algorithm"
+STANDARD_TRUST = ("pkix", "sunpkix", "sunx509", "x509", "x.509")
 PLUGINS = ("principal.builder.class", "sasl.server.callback.handler.class", "sasl.login.callback.handler.class",
            "sasl.login.class")  # fmt: skip
 
@@ -105,25 +111,23 @@ def listener_access(texts: Texts, listener: Listener) -> ListenerAccess:
         options = jaas.options(entry)
         accounts = {name.removeprefix(USER): word for name, word in options.items() if name.startswith(USER)}
     return ListenerAccess(
-        listener.name,
-        context,
-        PrincipalRules(settings.get("ssl.principal.mapping.rules", "DEFAULT")),
-        {mechanism: _number(settings, "connections.max.reauth.ms", mechanism) for mechanism in mechanisms},
-        accounts,
-        _tokens(settings, listener) if oauthbearer.MECHANISM in mechanisms else None,
-        _tickets(settings, listener) if kerberos.MECHANISM in mechanisms else None,
-        _number(settings, "sasl.server.max.receive.size"),
-        _number(settings, "connection.failed.authentication.delay.ms"),
+        listener=listener.name,
+        tls=context,
+        rules=PrincipalRules(settings.get("ssl.principal.mapping.rules", "DEFAULT")),
+        mechanisms={mechanism: _number(settings, "connections.max.reauth.ms", mechanism) for mechanism in mechanisms},
+        accounts=accounts,
+        tokens=_tokens(settings, listener) if oauthbearer.MECHANISM in mechanisms else None,
+        tickets=_tickets(settings, listener) if kerberos.MECHANISM in mechanisms else None,
+        max_receive_bytes=_number(settings, "sasl.server.max.receive.size"),
+        failure_delay_ms=_number(settings, "connection.failed.authentication.delay.ms"),
     )
 
 
 def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator:
     from kcli_server.security import published_keys, token_validators
 
-    mechanism_settings, options = (
-        _for_mechanism(settings, oauthbearer.MECHANISM),
-        jaas.options(_entry(settings, listener, oauthbearer.MECHANISM) or ""),
-    )
+    mechanism_settings = _for_mechanism(settings, oauthbearer.MECHANISM)
+    options = jaas.options(_entry(settings, listener, oauthbearer.MECHANISM) or "")
     if not _has_signed_tokens(mechanism_settings):
         return token_validators.UnsecuredTokenValidator(options)
     validator_class = mechanism_settings.get(JWT_VALIDATOR, "")
@@ -188,7 +192,8 @@ def _has_signed_tokens(mechanism_settings: Texts) -> bool:
 
 def _tickets(settings: Texts, listener: Listener) -> KerberosAccess:
     options = jaas.options(_entry(settings, listener, kerberos.MECHANISM) or "")
-    key_file, principal = options.get("keyTab"), options.get("principal")
+    key_file = options.get("keyTab")
+    principal = options.get("principal")
     if not key_file or not principal:
         raise SecurityError(
             f"No client can authenticate to listener {listener.name} with GSSAPI: no keytab is configured",

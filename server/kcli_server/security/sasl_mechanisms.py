@@ -93,7 +93,9 @@ class Passwords(Protocol):
 class Scram:
     def __init__(self, mechanism: str, passwords: Passwords, nonce: str) -> None:
         self.refusal = INVALID_CREDENTIALS.format(mechanism)
-        self._mechanism, self._passwords, self._nonce = mechanism, passwords, nonce
+        self._mechanism = mechanism
+        self._passwords = passwords
+        self._nonce = nonce
         self._challenge: scram.Challenge | None = None
 
     def respond(self, message: bytes) -> Reply | Awaitable[Reply]:
@@ -121,7 +123,8 @@ class Gssapi:
     refusal = INVALID_CREDENTIALS.format(kerberos.MECHANISM)
 
     def __init__(self, tickets: KerberosAccess) -> None:
-        self._tickets, self._server = tickets, kerberos.Server(tickets.key_file, tickets.principal)
+        self._tickets = tickets
+        self._server = kerberos.Server(tickets.key_file, tickets.principal)
 
     async def respond(self, message: bytes) -> Reply:
         # In a thread, as the library writes each ticket to a file, to detect tickets that are used twice.
@@ -141,7 +144,8 @@ class Bearer:
     refusal = INVALID_CREDENTIALS.format(oauthbearer.MECHANISM)
 
     def __init__(self, tokens: bearer_tokens.TokenValidator, timestamp_ms: Callable[[], int]) -> None:
-        self._tokens, self._timestamp_ms = tokens, timestamp_ms
+        self._tokens = tokens
+        self._timestamp_ms = timestamp_ms
         self._refusal_reason = ""
 
     async def respond(self, message: bytes) -> Reply:
@@ -152,7 +156,8 @@ class Bearer:
             owner = await self._tokens.owner(credentials.token, self._timestamp_ms() / 1000)
         except (bearer_tokens.TokenRefused, SecurityError) as error:
             refusal = error if isinstance(error, bearer_tokens.TokenRefused) else bearer_tokens.TokenRefused(str(error))
-            self._refusal_reason, self.refusal = f"its token is rejected: {refusal}", refusal.answer
+            self._refusal_reason = f"its token is rejected: {refusal}"
+            self.refusal = refusal.answer
             return self.refusal.encode()
         if credentials.identity not in ("", owner.name):
             raise LoginRefused(

@@ -38,10 +38,12 @@ class UnsecuredTokenValidator:
         parsed = _read(token)
         if parsed.header.get("alg") != "none" or parsed.signature:
             raise TokenRefused("it is signed, but this listener accepts only unsecured tokens")
-        name, scopes = parsed.claims.get(self._subject), self._scopes(parsed.claims)
+        name = parsed.claims.get(self._subject)
+        scopes = self._scopes(parsed.claims)
         if not isinstance(name, str) or not name.strip():
             raise TokenRefused(f"its claim {self._subject} has no name")
-        issued_s, expires_s = _date(parsed.claims, "iat"), _date(parsed.claims, "exp")
+        issued_s = _date(parsed.claims, "iat")
+        expires_s = _date(parsed.claims, "exp")
         if expires_s is None:
             raise TokenRefused("it has no exp")
         if issued_s is not None and issued_s > now_s + self._skew_s:
@@ -80,8 +82,12 @@ class SignedTokenValidator:
         subject: str,
         scope: str,
     ) -> None:
-        self._keys, self._audience, self._issuer, self._skew_s = keys, audience, issuer, skew_s
-        self._subject, self._scope = subject, scope
+        self._keys = keys
+        self._audience = audience
+        self._issuer = issuer
+        self._skew_s = skew_s
+        self._subject = subject
+        self._scope = scope
 
     async def owner(self, token: str, now_s: float) -> TokenOwner:
         parsed = _read(token)

@@ -76,7 +76,8 @@ def _current_owners(members: Sequence[GroupMember], counts: Mapping[str, int]) -
             if key.topic not in member.topics or key.partition >= counts.get(key.topic, 0):
                 continue
             if member.generation > generations.get(key, -2):
-                owners[key], generations[key] = member.member_id, member.generation
+                owners[key] = member.member_id
+                generations[key] = member.generation
             elif member.generation == generations[key]:
                 owners.pop(key, None)
     return owners

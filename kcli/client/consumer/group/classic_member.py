@@ -66,7 +66,8 @@ class ClassicMember:
     """`topics` are those that it wants to read. Times are in ms."""
 
     def __init__(self, settings: GroupSettings, topics: Sequence[str]) -> None:
-        self._settings, self._topics = settings, tuple(topics)
+        self._settings = settings
+        self._topics = tuple(topics)
         self.phase = Phase.JOINING
         self.coordinator: int | None = None
         self.request_epoch = 0
@@ -160,8 +161,10 @@ class ClassicMember:
         if self.phase is Phase.LEFT:
             return []
         self._forget_requests()
-        self.phase, self._next_step_ms = Phase.LEAVING, now_ms
-        self._commit_deadline_ms, self._must_commit_all = NEVER, True
+        self.phase = Phase.LEAVING
+        self._next_step_ms = now_ms
+        self._commit_deadline_ms = NEVER
+        self._must_commit_all = True
         return self.on_time(now_ms)
 
     def _last_commit(self, now_ms: float) -> list[Effect] | None:
@@ -170,7 +173,8 @@ class ClassicMember:
         if now_ms >= self._commit_deadline_ms:
             return None
         if self.uncommitted and (self._must_commit_all or any(key in revoked for key in self.uncommitted)):
-            self._request_pending, self._must_commit_all = True, False
+            self._request_pending = True
+            self._must_commit_all = False
             return [CommitOffsets(self.epoch, self.uncommitted)]
         if self._being_read & revoked:
             self._next_step_ms = now_ms + BUSY_MS
@@ -193,7 +197,8 @@ class ClassicMember:
             return [*self._explain_delay(now_ms, error, message), *self.on_no_response(now_ms)]
         if error:
             return [self._failure(error)]
-        self.coordinator, self._next_step_ms = node, now_ms
+        self.coordinator = node
+        self._next_step_ms = now_ms
         return self.on_time(now_ms)
 
     def on_joined(self, now_ms: float, result: JoinResult) -> list[Effect]:
@@ -203,17 +208,22 @@ class ClassicMember:
             return self.on_time(now_ms)
         if result.error:
             return self._on_error(now_ms, result.error)
-        self._delayed_since_ms, self._delay_explained = None, False
-        self.epoch, self._partition_counts, self._assignor = result.member, None, result.assignor
+        self._delayed_since_ms = None
+        self._delay_explained = False
+        self.epoch = result.member
+        self._partition_counts = None
+        self._assignor = result.assignor
         self._generation = result.member.generation
         if result.is_leader:
-            self.phase, self._request_pending = Phase.ASSIGNING, True
+            self.phase = Phase.ASSIGNING
+            self._request_pending = True
             self._members = [
                 GroupMember(name, instance, *read_subscription(data, result.assignor))
                 for name, instance, data in result.members
             ]
             return [FetchMetadata(frozenset(topic for member in self._members for topic in member.topics))]
-        self.phase, self._assignments = Phase.SYNCING, {}
+        self.phase = Phase.SYNCING
+        self._assignments = {}
         return self.on_time(now_ms)
 
     def on_partition_counts(self, now_ms: float, counts: Mapping[str, int]) -> list[Effect]:
@@ -223,7 +233,8 @@ class ClassicMember:
         self._partition_counts = {topic: counts.get(topic, 0) for member in self._members for topic in member.topics}
         assignments = assign_partitions(self._assignor, self._members, self._partition_counts)
         self._assignments = {member_id: encode_assignment(keys) for member_id, keys in assignments.items()}
-        self.phase, self._request_pending = Phase.SYNCING, False
+        self.phase = Phase.SYNCING
+        self._request_pending = False
         self._next_step_ms = now_ms
         return self.on_time(now_ms)
 
@@ -232,7 +243,8 @@ class ClassicMember:
         if error:
             return self._on_error(now_ms, error)
         self.assigned = frozenset(read_assignment(data))
-        self._read, self._committed = {}, {}
+        self._read = {}
+        self._committed = {}
         self.phase, self._next_heartbeat_ms = Phase.RESTORING, now_ms + self._settings.heartbeat_ms
         return self.on_time(now_ms)
 
@@ -333,7 +345,8 @@ class ClassicMember:
     def _start_reading(self, keys: frozenset[TopicPartition], offsets: Mapping[TopicPartition, int]) -> Effect:
         """Choose where to start reading, given the committed offsets."""
         committed = {key: offset for key, offset in offsets.items() if offset >= 0 and key in keys}
-        without_offset, start = sorted(keys - set(committed)), RESETS.get(self._settings.reset)
+        without_offset = sorted(keys - set(committed))
+        start = RESETS.get(self._settings.reset)
         if without_offset and start is None:
             partitions = ", ".join(str(key) for key in without_offset)
             message = f"The group has no offsets of {partitions}, and auto.offset.reset is none"
@@ -359,8 +372,10 @@ class ClassicMember:
         """The group rebalances: commit, give up the partitions, join again."""
         if self.phase not in (Phase.STABLE, Phase.RESTORING):
             return []
-        self.phase, self._next_step_ms = Phase.COMMITTING, now_ms
-        self._commit_deadline_ms, self._must_commit_all = now_ms + self._settings.session_ms, True
+        self.phase = Phase.COMMITTING
+        self._next_step_ms = now_ms
+        self._commit_deadline_ms = now_ms + self._settings.session_ms
+        self._must_commit_all = True
         return self.on_time(now_ms)
 
     def _rejoin(self, now_ms: float) -> list[Effect]:
@@ -369,8 +384,11 @@ class ClassicMember:
         revocation = [StopReading(self.assigned)] if self.assigned else []
         if self.assigned and STICKY in self._settings.assignors:
             self._previous = self.assigned, self._generation
-        self.assigned, self._read, self._committed = frozenset(), {}, {}
-        self.phase, self._next_step_ms = Phase.JOINING, now_ms
+        self.assigned = frozenset()
+        self._read = {}
+        self._committed = {}
+        self.phase = Phase.JOINING
+        self._next_step_ms = now_ms
         return [*revocation, *self.on_time(now_ms)]
 
     def _on_error(self, now_ms: float, error: int) -> list[Effect]:

@@ -72,8 +72,11 @@ class CoordinatorRequests:
         happens: Callable[[Event], None],
         committed: Callable[[Mapping[TopicPartition, int], int], None],
     ) -> None:
-        self._network, self._settings, self._member = network, settings, member
-        self._dispatch, self._on_commit = happens, committed
+        self._network = network
+        self._settings = settings
+        self._member = member
+        self._dispatch = happens
+        self._on_commit = committed
         self._delayed: list[_DelayedRequest] = []
         self._rebalance_since_ms: float | None = None  # when the current rebalance began
 
@@ -84,7 +87,8 @@ class CoordinatorRequests:
 
     def send_delayed(self) -> None:
         """Send the requests that had no connection."""
-        delayed, self._delayed = self._delayed, []
+        delayed = self._delayed
+        self._delayed = []
         for request, request_epoch, since_ms in delayed:
             if request_epoch == self._member.request_epoch:
                 self._send(request, since_ms)
@@ -93,7 +97,8 @@ class CoordinatorRequests:
         self._send(request, self._network.now_ms())
 
     def _send(self, request: Request, since_ms: float) -> None:
-        now_ms, member = self._network.now_ms(), self._member
+        now_ms = self._network.now_ms()
+        member = self._member
         connection = self._connection(request)
         if connection is None:
             if now_ms >= since_ms + CONNECT_TIMEOUT_MS:
@@ -103,7 +108,8 @@ class CoordinatorRequests:
             return
         if isinstance(request, JoinGroup) and self._rebalance_since_ms is None:
             self._rebalance_since_ms = now_ms
-        request_epoch, handle = member.request_epoch, self._response_handler(request)
+        request_epoch = member.request_epoch
+        handle = self._response_handler(request)
 
         def on_response(response: Any) -> None:
             if request_epoch == member.request_epoch:
@@ -155,16 +161,17 @@ class CoordinatorRequests:
 
     def _consumer_heartbeat(self, heartbeat: ConsumerHeartbeat) -> ConsumerGroupHeartbeatRequest:
         """A full heartbeat each time, so that a lost response does no harm."""
-        settings, topics = self._settings, self._network.topology.topics
+        settings = self._settings
+        topics = self._network.topology.topics
         owned = [(topics[topic].topic.id, partition) for topic, partition in heartbeat.owned if topic in topics]
         return ConsumerGroupHeartbeatRequest(
-            settings.group,
-            heartbeat.member.member_id,
-            heartbeat.member.generation,
-            settings.instance,
-            settings.rack,
-            settings.poll_ms,
-            heartbeat.topics,
+            group_id=settings.group,
+            member_id=heartbeat.member.member_id,
+            member_epoch=heartbeat.member.generation,
+            instance_id=settings.instance,
+            rack_id=settings.rack,
+            rebalance_timeout_ms=settings.poll_ms,
+            subscribed_topic_names=heartbeat.topics,
             server_assignor=settings.remote_assignor,
             topic_partitions=[TopicPartitions(*row) for row in partitions_by_topic(owned).items()],
         )

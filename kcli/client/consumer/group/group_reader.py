@@ -70,8 +70,12 @@ class GroupReader:
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
         """`random_bytes` returns as many random bytes as it is asked for."""
-        self._network, self._fetcher, self._selection, self._settings = network, fetcher, selection, settings
-        self._listener, self._random_bytes = listener or GroupListener(), random_bytes
+        self._network = network
+        self._fetcher = fetcher
+        self._selection = selection
+        self._settings = settings
+        self._listener = listener or GroupListener()
+        self._random_bytes = random_bytes
         self._member: ClassicMember | None = None  # None: there is no metadata yet
         self._requests: CoordinatorRequests
         self._positions = ReadPositions()
@@ -83,7 +87,8 @@ class GroupReader:
         self._metadata_wanted_since: float | None = None  # since when the leader waits for new metadata
         self._explain: ExplainDelay | None = None
         self.refusal: str | None = None  # why joining the group takes long
-        self._refreshed_ms, self._metadata_at = NEVER, NEVER
+        self._refreshed_ms = NEVER
+        self._metadata_at = NEVER
         self._missing_reported = False
         self._last_progress_ms = network.now_ms()  # when the application last polled or processed anything
         self._has_left = False  # it has left, since the application is blocked
@@ -109,7 +114,8 @@ class GroupReader:
 
     def discover(self) -> None:
         """Do what is due. Raises Failure: the group or a topic cannot be read."""
-        network, now_ms = self._network, self._network.now_ms()
+        network = self._network
+        now_ms = self._network.now_ms()
         if self._missing and now_ms >= self._refreshed_ms + REFRESH_MS:
             self._refreshed_ms = now_ms
             network.refresh_metadata()
@@ -192,7 +198,8 @@ class GroupReader:
         """Commit what has been processed, and leave the group. Raises Failure: that took longer than this time."""
         if self._member is None:
             return
-        member, network = self._member, self._network
+        member = self._member
+        network = self._network
         deadline_ms = network.now_ms() + timeout_ms
         if not self._has_left:
             self._dispatch(member.leave)
@@ -233,7 +240,8 @@ class GroupReader:
         if self._explain and (
             self._selection.topic is None or coordinator_errors.OFFSETS_TOPIC in self._network.topology.topics
         ):
-            error, self._explain = self._explain.error, None
+            error = self._explain.error
+            self._explain = None
             self._say_why(coordinator_errors.explain(self._settings.group, error, self._network.topology))
             self._keep_metadata(frozenset())
         member = self._member
@@ -260,7 +268,8 @@ class GroupReader:
         )
 
     def _selected_topics(self) -> Sequence[str]:
-        topics, selection = self._network.topology.topics, self._selection
+        topics = self._network.topology.topics
+        selection = self._selection
         if selection.topic is None:
             assert selection.include, "one of the two is given"
             names = [name for name in sorted(topics) if selection.include.fullmatch(name)]
@@ -277,7 +286,8 @@ class GroupReader:
     def _dispatch(self, event: Event) -> None:
         """Let the member handle an event, after updating how far its partitions have been processed."""
         assert self._member, "it has asked"
-        now_ms, member = self._network.now_ms(), self._member
+        now_ms = self._network.now_ms()
+        member = self._member
         positions = {key: self._position(key) for key in self._assigned}
         busy = set() if self._has_left else {*self._listener.busy}
         if self._losing_since is not None and now_ms < self._losing_since + LOCATE_MS:
@@ -328,7 +338,8 @@ class GroupReader:
                 case StopReading(keys):
                     self._give_up(keys)
                 case FetchMetadata(topics):
-                    self._metadata_wanted_since, self._explain = self._network.now_ms(), None
+                    self._metadata_wanted_since = self._network.now_ms()
+                    self._explain = None
                     self._keep_metadata(topics)
                 case Notify(text):
                     self._network.notice(text)

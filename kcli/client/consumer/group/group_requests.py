@@ -42,7 +42,13 @@ def join_request(settings: GroupSettings, member_id: str, subscriptions: Mapping
     """A JoinGroup request with the member's metadata for each assignor, the preferred one first."""
     protocols = [JoinGroupRequestProtocol(assignor, data) for assignor, data in subscriptions.items()]
     return JoinGroupRequest(
-        settings.group, settings.session_ms, settings.poll_ms, member_id, settings.instance, PROTOCOL_TYPE, protocols
+        group_id=settings.group,
+        session_timeout_ms=settings.session_ms,
+        rebalance_timeout_ms=settings.poll_ms,
+        member_id=member_id,
+        group_instance_id=settings.instance,
+        protocol_type=PROTOCOL_TYPE,
+        protocols=protocols,
     )
 
 

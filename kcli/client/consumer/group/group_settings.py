@@ -6,7 +6,8 @@ from typing import NamedTuple, Self
 from kcli.client.pipeline.client_settings import LONG, TypedSettings, offset_reset
 from kcli.errors import Failure
 
-CLASSIC, CONSUMER = "classic", "consumer"  # group protocols; the second is that of KIP-848
+CLASSIC = "classic"
+CONSUMER = "consumer"  # KIP-848
 PACKAGE = "org.apache.kafka.clients.consumer."
 # For each class, the name that the protocol has for it.
 ASSIGNORS = {
@@ -43,7 +44,8 @@ class GroupSettings(NamedTuple):
     @classmethod
     def of(cls, texts: Mapping[str, str], group: str) -> Self:
         """Read the settings of a group member. Raises Failure for an invalid or unsupported one."""
-        properties, d = TypedSettings(texts), cls(group)
+        properties = TypedSettings(texts)
+        d = cls(group)
         protocol = texts.get("group.protocol", CLASSIC).strip().lower()
         if protocol not in (CLASSIC, CONSUMER):
             raise Failure(

@@ -18,7 +18,8 @@ from kcli_protocol.consumer_protocol import TopicPartition as TopicPartitions
 from kcli_protocol.schema import Struct
 from kcli_protocol.schema_text import parse
 
-STICKY, COOPERATIVE = "sticky", "cooperative-sticky"
+STICKY = "sticky"
+COOPERATIVE = "cooperative-sticky"
 NO_GENERATION = -1
 
 

@@ -73,7 +73,10 @@ class ShareReader:
         random_bytes: Callable[[int], bytes] = os.urandom,
     ) -> None:
         """`random_bytes` returns as many random bytes as it is asked for."""
-        self._network, self._settings, self._topic, self._on_acknowledged = network, settings, topic, on_acknowledged
+        self._network = network
+        self._settings = settings
+        self._topic = topic
+        self._on_acknowledged = on_acknowledged
         self._id = urlsafe_b64encode(random_bytes(ID_BYTES)).decode().rstrip("=")
         self._member = ShareMember(settings.group, settings.backoff_ms)
         self._sessions: dict[int, ShareSession] = {}
@@ -98,7 +101,8 @@ class ShareReader:
             self._network.poll(max(0.0, min(timeout_ms, self._wait_ms)))
             self._do_what_is_due(wants_records=not self._rows)
         self._raise_failure()
-        records, self._rows = self._rows, []
+        records = self._rows
+        self._rows = []
         return records
 
     def acknowledge(self, key: TopicPartition, first: int, last: int, acknowledge_type: int) -> None:
@@ -129,8 +133,10 @@ class ShareReader:
 
     def close(self) -> None:
         """Send the acknowledgements, release all other records, and leave the group. Raises Failure after CLOSE_MS."""
-        network, member = self._network, self._member
-        deadline_ms, self._rows = network.now_ms() + CLOSE_MS, []
+        network = self._network
+        member = self._member
+        deadline_ms = network.now_ms() + CLOSE_MS
+        self._rows = []
         while any(session.request_pending or not session.closed for session in self._sessions.values()):
             for node, session in self._sessions.items():
                 connection = self._connection(node, session)
@@ -169,7 +175,8 @@ class ShareReader:
 
     def _raise_failure(self) -> None:
         if self._failure:
-            failure, self._failure = self._failure, None
+            failure = self._failure
+            self._failure = None
             raise failure
 
     def _do_what_is_due(self, *, wants_records: bool) -> None:
@@ -377,7 +384,8 @@ class ShareReader:
     def _request(
         self, connection: BrokerConnection | None, api: int, message: Any, handle: Callable[[Any, float], list[Effect]]
     ) -> None:
-        now, member = self._network.now_ms(), self._member
+        now = self._network.now_ms()
+        member = self._member
         if connection is None:
             self._run(member.on_not_connected(now))
             return

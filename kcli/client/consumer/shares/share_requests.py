@@ -30,7 +30,8 @@ def read_assignment(response: ShareGroupHeartbeatResponse) -> frozenset[TopicIdP
 
 def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) -> ShareFetchRequest:
     """Renewals are sent by ShareAcknowledge, never here."""
-    new_partition, new_acknowledgement = fetching.FetchPartition, fetching.AcknowledgementBatch
+    new_partition = fetching.FetchPartition
+    new_acknowledgement = fetching.AcknowledgementBatch
     acknowledgements = {
         partition: fetch.acknowledgements.get(partition, ()) for partition in (*fetch.added, *fetch.acknowledgements)
     }
@@ -59,7 +60,8 @@ def fetch_request(settings: ShareSettings, member_id: str, fetch: ShareFetch) ->
 
 
 def acknowledge_request(settings: ShareSettings, member_id: str, request: ShareAcknowledge) -> ShareAcknowledgeRequest:
-    new_partition, new_acknowledgement = acknowledging.AcknowledgePartition, acknowledging.AcknowledgementBatch
+    new_partition = acknowledging.AcknowledgePartition
+    new_acknowledgement = acknowledging.AcknowledgementBatch
     topics = [
         acknowledging.AcknowledgeTopic(
             topic,

@@ -42,8 +42,12 @@ from kcli_protocol.messages.init_producer_id import InitProducerIdRequest, InitP
 from kcli_protocol.records.batch import TRANSACTIONAL
 
 CONNECT_TIMEOUT_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
-FEATURE, IMPLICIT_LEVEL = "transaction.version", 2
-ANNOUNCED_PRODUCE, ANNOUNCED_END = 11, 4  # the newest versions of the older protocol
+FEATURE = "transaction.version"
+IMPLICIT_LEVEL = 2
+# The newest versions of the older transaction protocol.
+ANNOUNCED_PRODUCE = 11
+ANNOUNCED_END = 4
+
 TRANSACTION = 1  # the coordinator type; 0 is for groups
 APIS: dict[type[Request], int] = {
     FindCoordinator: ApiKey.FIND_COORDINATOR,
@@ -88,7 +92,8 @@ class TransactionRequests(ProducerIdSource):
 
     def request_id(self) -> None:
         """Do what is due."""
-        delayed, self._unsent = self._unsent, None
+        delayed = self._unsent
+        self._unsent = None
         if delayed:
             self._send(delayed.request, delayed.since_ms)
         self._do(self.state.on_time(self._network.now_ms()))
@@ -108,8 +113,10 @@ class TransactionRequests(ProducerIdSource):
             self._send(request, self._network.now_ms())
 
     def _send(self, request: Request, since_ms: float) -> None:
-        network, state = self._network, self.state
-        now_ms, connection = network.now_ms(), self._link(request)
+        network = self._network
+        state = self.state
+        now_ms = network.now_ms()
+        connection = self._link(request)
         if connection is None:
             network.refresh_metadata()  # the node may not be in the metadata yet
             if now_ms >= since_ms + CONNECT_TIMEOUT_MS:
@@ -118,7 +125,8 @@ class TransactionRequests(ProducerIdSource):
                 self._unsent = _DelayedRequest(request, since_ms)
             return
         max_version = ANNOUNCED_END if isinstance(request, EndTransaction) and not state.announces_implicitly else None
-        request_epoch, handle = state.request_epoch, self._response_handler(request, connection)
+        request_epoch = state.request_epoch
+        handle = self._response_handler(request, connection)
 
         def on_response(response: Any) -> None:
             if request_epoch == state.request_epoch:
@@ -223,7 +231,8 @@ class TransactionalProducer(Producer):
 
     def _wait(self, operation: str) -> None:
         """Send the requests of the transaction until it is settled."""
-        state, network = self._transactions.state, self._network
+        state = self._transactions.state
+        network = self._network
         deadline_ms = network.now_ms() + self._settings.max_block_ms
         while not state.is_settled:
             remaining_ms = deadline_ms - network.now_ms()

@@ -109,14 +109,14 @@ def _with_request(body: Body) -> Body:
         if origin is None and click.get_current_context().info_name == "clone":
             raise Usage("kcli clone needs a source cluster", "Specify its context or address: kcli clone prod")
         request = Request(
-            origin,
-            _names("--topic", [name for names in topic for name in names.split(",")]),
-            _names("--group", group),
-            range_options.parse_bounds(since, until, last, changes=True, offsets=(from_offset, until_offset)),
-            range_options.parse_bytes("--max-size", max_size),
-            range_options.parse_bytes("--limit-rate", limit_rate),
-            isolation_level,
-            schemas,
+            origin=origin,
+            topics=_names("--topic", [name for names in topic for name in names.split(",")]),
+            groups=_names("--group", group),
+            bounds=range_options.parse_bounds(since, until, last, changes=True, offsets=(from_offset, until_offset)),
+            max_bytes=range_options.parse_bytes("--max-size", max_size),
+            rate=range_options.parse_bytes("--limit-rate", limit_rate),
+            isolation_level=isolation_level,
+            schemas=schemas,
             yes=yes,
         )
         return body(clone_request=None if request == Request(yes=yes) else request, **others)

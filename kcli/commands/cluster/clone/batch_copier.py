@@ -32,8 +32,12 @@ class BatchCopier:
     def __init__(
         self, local: StoppedCluster, schemas: SchemaCopier | None, *, committed: bool, max_bytes: int | None
     ) -> None:
-        self._local, self._schemas, self._committed, self._max_bytes = local, schemas, committed, max_bytes
-        self.records, self.bytes = Counter[TopicPartition](), Counter[TopicPartition]()
+        self._local = local
+        self._schemas = schemas
+        self._committed = committed
+        self._max_bytes = max_bytes
+        self.records = Counter[TopicPartition]()
+        self.bytes = Counter[TopicPartition]()
         self._total_bytes = 0
         self.is_full = False
 
@@ -74,7 +78,9 @@ class BatchCopier:
         if self._schemas is not None:
             self._schemas.copy_schemas_of(batches)
         for key, of_partition in groupby(batches, lambda batch: batch.key):
-            pieces, heads, records = [], [], 0
+            pieces = []
+            heads = []
+            records = 0
             for batch in of_partition:
                 head, data = self._local_batch(batch)
                 pieces.append(data)

@@ -28,7 +28,9 @@ class Comparison:
     def __init__(
         self, local: StoppedCluster, clone: Clone, selection: Selection, request: Request, notice: Callable[[str], None]
     ) -> None:
-        self._local, self._request, self._notice = local, request, notice
+        self._local = local
+        self._request = request
+        self._notice = notice
         self.topics = dict(clone.topics)
         self.new: list[Topic] = []
         self.continued: list[Topic] = []
@@ -38,7 +40,8 @@ class Comparison:
             self._compare_topic(name, source, is_requested=name in selection.requested)
 
     def _compare_topic(self, name: str, source: Topic | None, *, is_requested: bool) -> None:
-        cloned, local = self.topics.get(name), self._local.topic(name)
+        cloned = self.topics.get(name)
+        local = self._local.topic(name)
         if cloned is not None and local is not None:
             if conflict := plan.topic_conflict(cloned, local.id, source):
                 self.conflicts[conflict].append(name)
@@ -53,7 +56,8 @@ class Comparison:
             self.conflicts[Conflict.OTHER_LOCAL_TOPIC].append(name)
         else:  # an empty topic with the id of the source is from a run that was interrupted before clone.json
             local_id = server_files.new_id() if source.id == ZERO_ID else source.id
-            partitions, bounds = (ClonedPartition(),) * len(source.partitions), self._request.bounds
+            partitions = (ClonedPartition(),) * len(source.partitions)
+            bounds = self._request.bounds
             self.topics[name] = ClonedTopic(local_id, source.id, plan.first_local_epoch(source), partitions, bounds)
             self.new.append(source)
 
@@ -70,7 +74,8 @@ class Comparison:
                 f"The clone already has {names} and only appends new records, so {options} do not apply.\nFor earlier "
                 "records, wipe the cluster and clone again, or use another --dir."
             )
-        positions, keys_by_bounds = self._positions(admin, source), defaultdict[Bounds, list[TopicPartition]](list)
+        positions = self._positions(admin, source)
+        keys_by_bounds = defaultdict[Bounds, list[TopicPartition]](list)
         for key in positions:
             keys_by_bounds[Bounds() if self._has_start(key) else self.topics[key.topic].bounds].append(key)
         ranges = []
@@ -94,9 +99,11 @@ class Comparison:
 
     def _positions(self, admin: Admin, source: RangeSource) -> dict[TopicPartition, int]:
         """The next offset of each partition that has no conflict; 0 if its start is still to be chosen."""
-        positions, last_records = {}, {}
+        positions = {}
+        last_records = {}
         for key in self._partitions_with_leaders():
-            cloned, local = self.topics[key.topic], self._local.topic(key.topic)
+            cloned = self.topics[key.topic]
+            local = self._local.topic(key.topic)
             positions[key] = cloned.partition(key.partition).start or 0
             if local is None or key.partition >= local.partitions:
                 continue

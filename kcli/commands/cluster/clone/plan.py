@@ -11,7 +11,8 @@ from typing import NamedTuple
 from kcli.client.model import ZERO_ID, Setting, Topic, TopicPartition
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
-READ_COMMITTED, READ_UNCOMMITTED = "read_committed", "read_uncommitted"
+READ_COMMITTED = "read_committed"
+READ_UNCOMMITTED = "read_uncommitted"
 EPOCH_STEP = 1_000_000  # local leader epochs begin at a multiple of it
 PRODUCER_IDS_PER_MS = 1000
 SIZE_MARGIN = 0.95  # of --max-size, for the error of the estimate
@@ -191,7 +192,8 @@ def first_local_offset(
 
 def fit_ranges(ranges: Iterable[OffsetRange], share: float, newest: Iterable[TopicPartition]) -> list[OffsetRange]:
     """Shorten each range to a share of its offsets: its last ones for the partitions in `newest`, else its first."""
-    from_end, shortened = set(newest), []
+    from_end = set(newest)
+    shortened = []
     for part in ranges:
         length = min(part.length, max(1, int(part.length * share * SIZE_MARGIN)))
         start = part.end - length if part.key in from_end else part.start

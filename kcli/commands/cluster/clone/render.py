@@ -53,7 +53,8 @@ def group_notes(
     group: str, offsets: Mapping[TopicPartition, CommittedOffset], logs: Mapping[TopicPartition, OffsetRange]
 ) -> list[str]:
     """Lines about committed offsets outside of the copied records, where consumers use their auto.offset.reset."""
-    before, beyond = [], []
+    before = []
+    beyond = []
     for key, committed in sorted(offsets.items()):
         place = f"{key} at {committed.offset}"
         if committed.offset < logs[key].start:
@@ -75,7 +76,8 @@ def amount(records: int, size: int) -> str:
 
 def text(outcome: Outcome) -> str:
     partitions = outcome.partitions
-    records, size = sum(part.records for part in partitions), sum(part.bytes for part in partitions)
+    records = sum(part.records for part in partitions)
+    size = sum(part.bytes for part in partitions)
     names = [f"{part.offsets.topic}-{part.offsets.partition}" for part in partitions]
     width = max(map(len, names[:MAX_SHOWN_PARTITIONS]), default=0)
     rows = [

@@ -130,7 +130,11 @@ class _Run:
     def __init__(
         self, cluster: LocalCluster, local: StoppedCluster, source: _Source, request: Request, bar: ReadProgressBar
     ) -> None:
-        self._cluster, self._local, self._source, self._request, self._bar = cluster, local, source, request, bar
+        self._cluster = cluster
+        self._local = local
+        self._source = source
+        self._request = request
+        self._bar = bar
         self._dir_option = nodes.dir_option(cluster)
 
     def execute(self, clone: Clone, comparison: Comparison, groups: GroupOffsets) -> Outcome:
@@ -158,11 +162,19 @@ class _Run:
         partitions = [CopiedPartition(log, copier.records[key], copier.bytes[key]) for key, log in logs.items()]
         counts = {group: len(offsets) for group, offsets in groups.items()}
         schema_count = self._source.schemas.count if self._source.schemas else None
-        return Outcome(self._source.name, partitions, deleted, counts, schema_count, failures)
+        return Outcome(
+            source=self._source.name,
+            partitions=partitions,
+            deleted=deleted,
+            groups=counts,
+            schemas=schema_count,
+            failures=failures,
+        )
 
     def _confirm(self, ranges: list[OffsetRange], comparison: Comparison) -> list[OffsetRange]:
         """Say how much will be read, and ask if it is much. Returns the ranges within --max-size."""
-        request, estimate = self._request, total(self._source.ranges.estimate(ranges).values())
+        request = self._request
+        estimate = total(self._source.ranges.estimate(ranges).values())
         if request.max_bytes is not None and estimate.bytes > request.max_bytes:
             has_start = (request.bounds.since_ms, request.bounds.from_offset) != (None, None)
             new_topics = {topic.name for topic in comparison.new if not has_start}
@@ -177,7 +189,8 @@ class _Run:
                 f"{describe_size(estimate)}.",
                 "Copy less with --since, --last or --max-size, or choose another disk with --dir.",
             )
-        size, partitions = describe_size(estimate), count_of(len(ranges), "partition")
+        size = describe_size(estimate)
+        partitions = count_of(len(ranges), "partition")
         print_message(f"To read from {self._source.name}: {size}, in {partitions}.")
         range_options.confirm_size(estimate, yes=request.yes)
         return ranges

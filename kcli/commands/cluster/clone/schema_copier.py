@@ -68,7 +68,9 @@ class SchemaCopier:
     def __init__(
         self, registry: SchemaSource, cluster: LocalCluster, notice: Callable[[str], None], *, is_required: bool
     ) -> None:
-        self._registry, self._notice, self._is_required = registry, notice, is_required
+        self._registry = registry
+        self._notice = notice
+        self._is_required = is_required
         self._folder = SchemaFolder(os.path.join(cluster.path, CLONE_SCHEMAS))
         self._dir_option = nodes.dir_option(cluster)
         self._seen_ids: set[tuple[str, str, SchemaId]] = set()
@@ -154,7 +156,8 @@ class SchemaCopier:
             self._folder.add(version)
 
     def _fetch_references(self, schema: Schema) -> None:
-        pending, fetched = list(map(schema.target, schema.references)), dict[tuple[str, int], SchemaVersion]()
+        pending = list(map(schema.target, schema.references))
+        fetched = dict[tuple[str, int], SchemaVersion]()
         while pending:
             subject, number = pending.pop()
             if (subject, number) not in self._folder.versions and (subject, number) not in fetched:

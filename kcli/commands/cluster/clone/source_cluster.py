@@ -16,7 +16,8 @@ from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records import batch
 
-ELECTION_WAIT_S, RETRY_S = 5.0, 0.25  # then a partition without a leader is left for a later run
+ELECTION_WAIT_S = 5.0  # then a partition without a leader is left for a later run
+RETRY_S = 0.25
 GroupOffsets = Mapping[str, Mapping[TopicPartition, CommittedOffset]]
 
 
@@ -86,7 +87,8 @@ def _no_offsets(admin: Admin, group: str, topics: Collection[str], offsets: Coll
 def local_settings(admin: Admin, topics: Sequence[str], notice: Callable[[str], None]) -> dict[str, dict[str, str]]:
     """The settings for the local topics. Reading records needs fewer rights than reading settings."""
     resources = [ConfigResource("topic", name) for name in topics]
-    settings, refused = {}, {}
+    settings = {}
+    refused = {}
     for resource, result in (admin.describe_configs(resources, plan.COPIED_SETTINGS) if topics else {}).items():
         if isinstance(result, Refused):
             refused[resource.name] = result

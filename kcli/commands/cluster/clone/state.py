@@ -39,12 +39,12 @@ def load(cluster: LocalCluster) -> Clone | None:
         for name, topic in data["topics"].items()
     }
     return Clone(
-        Origin(source["context"], source["bootstrapServer"], source["commandConfig"]),
-        source["clusterId"],
-        data["isolationLevel"],
-        topics,
-        tuple(data["groups"]),
-        data["schemas"],
+        origin=Origin(source["context"], source["bootstrapServer"], source["commandConfig"]),
+        cluster_id=source["clusterId"],
+        isolation_level=data["isolationLevel"],
+        topics=topics,
+        groups=tuple(data["groups"]),
+        has_schemas=data["schemas"],
     )
 
 

@@ -33,13 +33,13 @@ def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: st
         for member in host.members
     )
     return HostChange(
-        program,
-        current_program(cluster, state),
-        not program.startswith("/") and program not in state.programs,
-        {path: file for path, file in files.items() if (state.files.get(path), state.modes.get(path)) != file},
-        settings,
-        to_format,
-        (START,) * is_stopped + (RESTART,) * is_outdated,
+        program=program,
+        former=current_program(cluster, state),
+        install=not program.startswith("/") and program not in state.programs,
+        write={path: file for path, file in files.items() if (state.files.get(path), state.modes.get(path)) != file},
+        settings=settings,
+        format=to_format,
+        serve=(START,) * is_stopped + (RESTART,) * is_outdated,
     )
 
 
@@ -110,7 +110,8 @@ def check_metadata_version(output: str, level: int, program: str) -> None:
 def check_no_downgrade(changes: Mapping[str, HostChange]) -> None:
     """Check that no host would get an older version than it has. Raises Failure. Only `upgrade --to` may go back."""
     for name, change in changes.items():
-        new, old = parse_version(change.program), parse_version(change.former or "")
+        new = parse_version(change.program)
+        old = parse_version(change.former or "")
         if new and new < old:
             new_version, old_version = (".".join(map(str, version)) for version in (new, old))
             raise Failure(

@@ -31,7 +31,8 @@ def parse_host_state(response: Mapping[str, Any], sent_ms: int, received_ms: int
 
 def check_host(cluster: HostsCluster, host: Host, state: HostState) -> HostFindings:
     """The problems that one host can find by itself."""
-    problems, notes = [], []
+    problems = []
+    notes = []
     if not state.writable:
         problems.append(f"{state.user} cannot write to {cluster.directory}: create it, and make {state.user} its owner")
     problems += _server_problems(cluster, state)
@@ -199,7 +200,8 @@ def check_first_voters(cluster: HostsCluster, states: Mapping[str, HostState], f
     """Check that no host was formatted for other controllers than the new cluster will have. Raises Failure."""
     problems: dict[str, list[str]] = {}
     for host in cluster.voters if first_voters else ():
-        controller, state = host.members[0], states[host.name]
+        controller = host.members[0]
+        state = states[host.name]
         path = controller.directories[0]
         meta = state.directories[path].meta
         if meta and meta.get("directory.id") != first_voters[controller.node.id]:

@@ -37,7 +37,8 @@ def _unusable(cluster: HostsCluster, node: int, path: str, directory: DataDirect
         return [f"{path} contains files but no meta.properties, so kcli will not use it"]
     if directory.holds != "node" and formatted:
         return [_not_mounted(cluster, path)]
-    problems, meta = [], directory.meta or {}
+    problems = []
+    meta = directory.meta or {}
     advice = f"If its data is not needed, move it away: mv {path} {path}.old"
     if meta and meta.get("cluster.id") != cluster.id:
         problems.append(f"{path} belongs to another cluster: {meta.get('cluster.id')}. {advice}")

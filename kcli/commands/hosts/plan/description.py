@@ -15,7 +15,8 @@ from kcli.errors import Failure, few_of
 from kcli.text.units import count_of
 
 DIRECTORY = "/var/lib/kafka"
-PORT, CONTROLLER_PORT = 9092, 9093
+PORT = 9092
+CONTROLLER_PORT = 9093
 VOTERS = "controller.quorum.voters"
 MAX_BROKERS = 64  # of a host
 PORT_STEP = 10  # between the ports of two brokers on the same host
@@ -65,7 +66,8 @@ def yaml_name(name: str) -> str:
 
 def parse_description(document: Any) -> HostsCluster:
     """The cluster of a document that is valid by the schema. Raises Failure if the cluster could not work."""
-    port, controller_port = document.get("port", PORT), document.get("controller_port", CONTROLLER_PORT)
+    port = document.get("port", PORT)
+    controller_port = document.get("controller_port", CONTROLLER_PORT)
     nodes_of = {name: _nodes(name, host, port, controller_port) for name, host in document["hosts"].items()}
     _check(nodes_of)
     cluster = _cluster(document)
@@ -100,13 +102,15 @@ def _host_node(
     own_settings = _properties(all_nodes, node, own_directories, settings)
     if cluster.dynamic:
         own_settings = _with_dynamic_quorum(own_settings)
-    properties, log = cluster.path(f"server{suffix}.properties"), cluster.path(f"log{suffix}")
+    properties = cluster.path(f"server{suffix}.properties")
+    log = cluster.path(f"log{suffix}")
     return HostNode(node, properties, own_directories, log, own_settings)
 
 
 def _cluster(document: Mapping[str, Any]) -> HostsCluster:
     """The cluster without its hosts. Raises Failure."""
-    server, program = document.get("server", KCLI), document.get("program")
+    server = document.get("server", KCLI)
+    program = document.get("program")
     if server == KAFKA and not (program and (program.startswith("/") or is_archive(program))):
         raise Failure(
             "server: kafka needs a program: the path of Apache Kafka.",
@@ -139,7 +143,9 @@ def _nodes(name: str, host: Mapping[str, Any], port: int, controller_port: int) 
         for role in (node_settings.BROKER, node_settings.CONTROLLER)
         if role in host.get("roles", [node_settings.BROKER])
     )
-    has_controller, address, nodes = node_settings.CONTROLLER in roles, host.get("address", name), list[LocalNode]()
+    has_controller = node_settings.CONTROLLER in roles
+    address = host.get("address", name)
+    nodes = list[LocalNode]()
     for node_id in ids:
         brokers = sum(node.port is not None for node in nodes)
         own_port = port + brokers * PORT_STEP if node_settings.BROKER in roles else None
@@ -159,7 +165,8 @@ def _nodes(name: str, host: Mapping[str, Any], port: int, controller_port: int) 
 
 def _check(nodes_of: Mapping[str, Sequence[LocalNode]]) -> None:
     """Check that no id or address is repeated, and no role is missing. Raises Failure."""
-    by_id, by_address = dict[int, str](), dict[str, str]()
+    by_id = dict[int, str]()
+    by_address = dict[str, str]()
     for name, nodes in nodes_of.items():
         for node in nodes:
             if node.id in by_id:

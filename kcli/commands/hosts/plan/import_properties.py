@@ -144,7 +144,8 @@ def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
         )
     roles = settings.get("process.roles", "broker")
     own_roles = tuple(role for role in (node_settings.BROKER, node_settings.CONTROLLER) if role in roles)
-    listeners, ports = _listeners(file.path, settings), dict[str, int]()
+    listeners = _listeners(file.path, settings)
+    ports = dict[str, int]()
     for_controllers = {name.strip() for name in settings.get("controller.listener.names", "").split(",")}
     if node_settings.BROKER in own_roles and (
         for_brokers := [name for name in listeners if name not in for_controllers]
@@ -160,13 +161,13 @@ def _node(file: File, settings: Mapping[str, str], notes: list[str]) -> _Node:
     directories = (settings.get("log.dirs") or settings.get("log.dir") or DEFAULT_LOG_DIR).split(",")
     rack = {"broker.rack": settings["broker.rack"]} if settings.get("broker.rack") else {}
     return _Node(
-        file.path,
-        int(node_id),
-        own_roles,
-        file.host or _host(file.path, settings, listeners, node_id),
-        ports,
-        tuple(path.strip().rstrip("/") for path in directories if path.strip()),
-        {name: value for name, value in settings.items() if name not in own} | rack,
+        path=file.path,
+        id=int(node_id),
+        roles=own_roles,
+        host=file.host or _host(file.path, settings, listeners, node_id),
+        ports=ports,
+        directories=tuple(path.strip().rstrip("/") for path in directories if path.strip()),
+        settings={name: value for name, value in settings.items() if name not in own} | rack,
     )
 
 
@@ -262,7 +263,8 @@ def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_
 
     has_data  whether the description is for the existing cluster
     """
-    cluster, notes = description.parse_description(document), []
+    cluster = description.parse_description(document)
+    notes = []
     nodes_by_id = {node.id: node for node in nodes}
     for member in (member for host in cluster.hosts for member in host.members):
         node = nodes_by_id[member.node.id]
@@ -273,7 +275,8 @@ def _changed_places(nodes: Sequence[_Node], document: Mapping[str, Any], *, has_
             if port != node.ports.get(role, port):
                 notes.append(f"Node {node.id}, {role}: the port changes from {node.ports[role]} to {port}.")
         if node.directories != member.directories:
-            before, after = ", ".join(node.directories), ", ".join(member.directories)
+            before = ", ".join(node.directories)
+            after = ", ".join(member.directories)
             place = f"Node {node.id}: its data is in {before}; kcli hosts expects it in {after}"
             if has_data:
                 raise Failure(f"{place}.", f"Stop the node, move its data there, and change log.dirs in {node.path}.")

@@ -10,7 +10,8 @@ def partitions_on(topics: Sequence[Topic], brokers: Collection[int]) -> tuple[in
     """How many partitions have a replica on these brokers; and the topics with those of which only these brokers have
     all records.
     """
-    count, only_there = 0, []
+    count = 0
+    only_there = []
     for topic in topics:
         partitions = [partition for partition in topic.partitions if not {*partition.replicas}.isdisjoint(brokers)]
         count += len(partitions)
@@ -43,7 +44,8 @@ def names(topics: Sequence[Topic]) -> list[str]:
 
 def new_replicas(topics: Sequence[Topic], alive: Collection[int]) -> dict[TopicPartition, Replicas]:
     """Replicas for these partitions: the present ones that are alive, and other live brokers, in turn."""
-    brokers, replicas = sorted(alive), dict[TopicPartition, Replicas]()
+    brokers = sorted(alive)
+    replicas = dict[TopicPartition, Replicas]()
     for topic in topics:
         for partition in topic.partitions:
             remaining = [broker for broker in partition.replicas if broker in brokers]

@@ -107,10 +107,12 @@ class Process:
         if self._timed_out_s is not None:
             return SshFailure(f"no response over SSH within {self._timed_out_s:.0f} s", default_advice)
         lines = [line.strip() for line in self.errors().splitlines() if line.strip()]
-        message, advice = (lines[-1] if lines else "the SSH connection was closed"), default_advice
+        message = lines[-1] if lines else "the SSH connection was closed"
+        advice = default_advice
         for text, text_advice in reversed(ADVICE.items()):
             if matching := next((line for line in lines if text in line), None):
-                message, advice = matching, text_advice
+                message = matching
+                advice = text_advice
         return SshFailure(message.strip("@ ").removeprefix("ssh: ").rstrip("."), advice.replace("{}", self.host))
 
     def hang_up(self) -> None:

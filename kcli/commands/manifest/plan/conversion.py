@@ -25,7 +25,8 @@ class Source:
     """A value of a document, which may be missing: `topic["spec"]["partitions"].text()`."""
 
     def __init__(self, node: Node, path: str = "") -> None:
-        self.node, self.path = node, path
+        self.node = node
+        self.path = path
         self.is_used = False
         self.children: dict[str, Source] = {}
         if isinstance(node.value, Mapping):
@@ -116,7 +117,8 @@ class Conversion:
 
     def topic(self, source: Source, name: str, fields: Mapping[str, Source]) -> None:
         """Add a topic, whose `fields` are its partitions, replicas and settings."""
-        kind, resource = Topics(), Resource(TOPICS, name)
+        kind = Topics()
+        resource = Resource(TOPICS, name)
         if kind.name_problem(name):
             self.skip(source, f"a manifest cannot have a topic called '{name}'")
             return
@@ -160,7 +162,9 @@ class Conversion:
 
 def _acls(principal: str, grant: Grant) -> list[Acl]:
     """The ACLs that give a principal this grant. Raises ValueError."""
-    kind, match, permission = acl_sentences.kind_of(grant.kind), grant.match.upper(), grant.permission.upper()
+    kind = acl_sentences.kind_of(grant.kind)
+    match = grant.match.upper()
+    permission = grant.permission.upper()
     match = PREFIXED if match == "PREFIX" else match
     name = grant.name or (CLUSTER if kind == "CLUSTER" else "")
     operations = [*map(acl_sentences.operation_of, grant.operations)]

@@ -48,7 +48,8 @@ def _topic(
     conversion: Conversion, topic: Source, name: str, owners: Sequence[Source], plans: Mapping[str, Source]
 ) -> None:
     """Add a topic, and ACLs for the consumers and producers that `owners` list."""
-    plan, settings = topic["plan"].text(), topic["config"].fields()
+    plan = topic["plan"].text()
+    settings = topic["config"].fields()
     if plan in plans:
         plans[plan].ignore("alias")
         settings = overriding(plans[plan]["config"].fields(), settings)
@@ -70,7 +71,8 @@ def _pattern(name: str) -> tuple[str, str]:
 
 def _producer(producer: Source, topic: str) -> Iterator[Grant]:
     yield Grant(["describe", "write"], "topic", topic)
-    transactional_id, idempotence = producer["transactionId"].text(), producer["idempotence"].text()
+    transactional_id = producer["transactionId"].text()
+    idempotence = producer["idempotence"].text()
     if transactional_id:
         yield Grant(["describe", "write"], "transactional-id", *_pattern(transactional_id))
     if transactional_id or idempotence:

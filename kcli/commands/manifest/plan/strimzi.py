@@ -9,7 +9,8 @@ from kcli.manifests.model import PARTITIONS, REPLICAS
 
 def convert(conversion: Conversion, documents: Sequence[Source]) -> None:
     for kind, resource in flatten(documents):
-        name, spec = resource["metadata"]["name"].text(), resource["spec"]
+        name = resource["metadata"]["name"].text()
+        spec = resource["spec"]
         resource.ignore("metadata", "status")
         if resource["metadata"]["annotations"]["strimzi.io/managed"].text() == "false":
             conversion.skip(resource, f"{kind} {name} is marked as not managed")

@@ -18,7 +18,9 @@ class Update:
     def __init__(
         self, manifest: Manifest, state: State, environment: Mapping[str, str], releases: Mapping[str, int]
     ) -> None:
-        self._manifest, self._state, self._environment = manifest, state, environment
+        self._manifest = manifest
+        self._state = state
+        self._environment = environment
         self._writer = Writer(state, manifest.defaults, releases)
         self.notes = list[str]()
 
@@ -50,7 +52,9 @@ class Update:
         return entries
 
     def _acls(self, resource: Resource, written: Value) -> Value:
-        current, staying, covered = self._state[resource].keys(), list[Value](), set[str]()
+        current = self._state[resource].keys()
+        staying = list[Value]()
+        covered = set[str]()
         if current == self._manifest.resources[resource].keys():
             return written
         for sentence in written if isinstance(written, list) else [written] if written else []:
@@ -61,14 +65,16 @@ class Update:
         return [*staying, *map(layers.escape, acl_sentences.join(current - covered))]
 
     def _fields(self, resource: Resource, written: Mapping[str, Value]) -> dict[str, Value]:
-        section, desired = resource.section, self._manifest.resources.get(resource, {})
+        section = resource.section
+        desired = self._manifest.resources.get(resource, {})
         kind = KINDS[section]
         keys = {kind.field_of(layers.expand(key, self._environment)): key for key in written}
         defaults = self._manifest.defaults if section == TOPICS else {}
         fields = dict(written)
         added = (field for field in self._state.get(resource, {}) if field not in NEVER_EXTRA and section != FEATURES)
         for field in dict.fromkeys([*desired, *added]):
-            current, key = self._writer.exact(resource, field), keys.get(field, kind.short_field(field))
+            current = self._writer.exact(resource, field)
+            key = keys.get(field, kind.short_field(field))
             if desired.get(field) == current or (section == USERS and current and desired.get(field) == UNSPECIFIED):
                 continue
             if section == USERS and current and field in desired:

@@ -37,12 +37,17 @@ from kcli.text.units import count_of
 CLIENT_ID = "perf-producer-client"
 RECORD_BYTES = 1000
 HEADER_FRAME_BYTES = 4  # the lengths of its name and its value, at most
-MAX_PRODUCERS, MAX_GROUPS, MAX_PARTITIONS, MAX_REPLICAS = 64, 16, 10_000, 100
+MAX_PRODUCERS = 64
+MAX_GROUPS = 16
+MAX_PARTITIONS = 10_000
+MAX_REPLICAS = 100
 # The search begins with the lower of these rates, in records and in bytes per second.
-FIRST_RECORDS, FIRST_BYTES = 1000, 10**6
+FIRST_RECORDS = 1000
+FIRST_BYTES = 10**6
 # Producers that wait for distant brokers leave their processors idle.
 PRODUCERS_PER_PROCESSOR = 4
-QUOTA_WINDOWS, QUOTA_WINDOW_S = 11, 1
+QUOTA_WINDOWS = 11
+QUOTA_WINDOW_S = 1
 EXAMPLES = """
     kcli perf max --p99 50ms
     kcli perf max --p99 50ms --groups 2 --record-size 1KB --partitions 24

@@ -28,7 +28,8 @@ LOOK_MS = 50.0
 # A producer that wakes up later by less than this has not paused.
 MIN_PAUSE_MS = 1.0
 # How long a producer waits for the responses to its first records, and to its last ones after it has given up.
-GREETING_MS, DRAIN_MS = 3000.0, 2000.0
+GREETING_MS = 3000.0
+DRAIN_MS = 2000.0
 
 # It says that a client is ready, and returns the time at which the step has started.
 WaitForStart = Callable[[], float]
@@ -56,7 +57,10 @@ class _StepProducer:
     """Writes its part of a step's rate. A record that finds no room in the buffer waits, and its latency grows."""
 
     def __init__(self, network: Network, workload: Workload, topic: str, plan: StepPlan, number: int) -> None:
-        self._network, self._payloads, self._topic, self._plan = network, workload.payloads, topic, plan
+        self._network = network
+        self._payloads = workload.payloads
+        self._topic = topic
+        self._plan = plan
         self._headers = workload.headers
         self._timestamp_ms = int(_wall_clock_ms())
         settings = workload.producer
@@ -97,8 +101,10 @@ class _StepProducer:
         with suppress(Stopped):
             self._send()
             is_complete = self._timeline.arrivals.records == self._timeline.planned
-        stopped_ms, written = self._elapsed_ms(), self._timeline.arrivals.records
-        process_busy, machine_busy = processors.process_busy(), processors.machine_busy()
+        stopped_ms = self._elapsed_ms()
+        written = self._timeline.arrivals.records
+        process_busy = processors.process_busy()
+        machine_busy = processors.machine_busy()
         if not self._network.throttled:
             with suppress(Stopped):
                 self._producer.flush(DRAIN_MS)
@@ -148,8 +154,11 @@ class _StepProducer:
         self._producer.send_chunk(self._topic, chunk, mark=first)
 
     def _send(self) -> None:
-        timeline, producer = self._timeline, self._producer
-        sent, send_ms, look_ms = 0, 0.0, 0.0
+        timeline = self._timeline
+        producer = self._producer
+        sent = 0
+        send_ms = 0.0
+        look_ms = 0.0
         while timeline.arrivals.records < timeline.planned and not self._network.throttled:
             elapsed_ms = self._elapsed_ms()
             if timeline.overdue_ms(elapsed_ms) > self._plan.patience_ms:
@@ -216,13 +225,15 @@ def consume(
 
     Members get their partitions without a coordinator, so that no rebalance disturbs a step.
     """
-    fetcher, arrivals = Fetcher(network, workload.fetch), Arrivals(plan)
+    fetcher = Fetcher(network, workload.fetch)
+    arrivals = Arrivals(plan)
     keys = [
         TopicPartition(topic, index)
         for index in sorted(network.topology.topics[topic].leaders)[member :: plan.producers]
     ]
     fetcher.assign({key: row.offset for key, row in fetcher.look_up_offsets(dict.fromkeys(keys, LATEST)).items()})
-    start_ms, processors = wait_for_start(), ProcessorProbe()
+    start_ms = wait_for_start()
+    processors = ProcessorProbe()
     end_to_end = Latencies()
     with suppress(Stopped):
         while (remaining_ms := start_ms + plan.writing_ms - network.now_ms()) > 0 and not network.throttled:

@@ -41,7 +41,8 @@ CAUSES = {
 
 
 def step_data(step: Step) -> dict[str, Any]:
-    plan, measurement = step.plan, step.measurement
+    plan = step.plan
+    measurement = step.measurement
     return {
         "phase": plan.phase.value,
         "records_per_second": plan.rate,
@@ -117,7 +118,8 @@ def _bottleneck(search: Search, runs_here: bool) -> Bottleneck:
 
 
 def _cautions(search: Search) -> list[str]:
-    goal, cautions = search.goal, []
+    goal = search.goal
+    cautions = []
     if search.confirmed is None:
         return []
     plan = search.confirmed.plan
@@ -126,7 +128,8 @@ def _cautions(search: Search) -> list[str]:
             "Longer steps failed at rates that short steps had met. The maximum may be anywhere between this rate and "
             f"{_rate(search.missed.plan.rate)}."
         )
-    first_plan, machine_busy = search.steps[0].plan, search.steps[0].measurement.evidence.machine_busy or 0
+    first_plan = search.steps[0].plan
+    machine_busy = search.steps[0].measurement.evidence.machine_busy or 0
     if search.missed and search.missed.outcome is not Outcome.THROTTLED and machine_busy >= BUSY_MACHINE:
         cautions.append(
             f"This machine's CPUs were {machine_busy:.0%} busy even at {_rate(first_plan.rate)}. Without other "
@@ -199,7 +202,8 @@ def curve_rows(result: Row) -> list[Row]:
 
 
 def _curve(result: Row) -> str:
-    rows, limit_ms = curve_rows(result), result["p99_limit_ms"]
+    rows = curve_rows(result)
+    limit_ms = result["p99_limit_ms"]
     latencies_ms = [limit_ms, *(row["latency_ms"]["p99"] or limit_ms for row in rows)]
     scale = min(latencies_ms) / 2, max(latencies_ms)
     has_consumers = any("end_to_end_ms" in row for row in rows)
@@ -234,7 +238,8 @@ def _bar(latency_ms: float | None, limit_ms: float, scale: Sequence[float]) -> s
     def length(value_ms: float) -> int:
         return round(BAR_WIDTH * log(value_ms / scale[0]) / log(scale[1] / scale[0]))
 
-    filled, mark = length(latency_ms) if latency_ms else 0, length(limit_ms)
+    filled = length(latency_ms) if latency_ms else 0
+    mark = length(limit_ms)
     beyond = max(filled - mark, 1) if (latency_ms or 0) > limit_ms else 0
     return f"{'█' * min(filled, mark):·<{mark}}|{'█' * beyond}"
 

@@ -20,12 +20,15 @@ class StepRunner:
     """`line` shows the progress and the notices."""
 
     def __init__(self, workload: Workload, topic: SearchTopic, line: ProgressBar) -> None:
-        self._workload, self._topic, self._line = workload, topic, line
+        self._workload = workload
+        self._topic = topic
+        self._line = line
         self.record_bytes = workload.record_bytes + RECORD_FRAME_BYTES
 
     def measure(self, plan: StepPlan) -> Measurement:
         """Run a step. Raises Failure."""
-        topic, size = self._topic, plan.records * self.record_bytes
+        topic = self._topic
+        size = plan.records * self.record_bytes
         self._announce("The next step writes up to", size)
         topic.refresh_brokers()
         topic.make_room(size, lambda: self._line.show("Waiting for the brokers to free disk space"))

@@ -38,7 +38,8 @@ DISK_SHARE = 0.5
 # The plan of a step relies on the room at the start of the search, which may have become slightly less.
 ROOM_TOLERANCE = 1.2
 # Apache Kafka frees the space of a deleted topic after a minute.
-FREEING_S, LOOK_S = 90.0, 1.0
+FREEING_S = 90.0
+LOOK_S = 1.0
 DELETION_MS = 15_000
 
 
@@ -59,13 +60,17 @@ class SearchTopic:
         replication_factor: int | None,
     ) -> None:
         """Look up the brokers, and the user's topic. Raises Failure."""
-        self._admin, self._connection, self._notice = admin, connection, notice
+        self._admin = admin
+        self._connection = connection
+        self._notice = notice
         self.brokers = admin.describe_cluster().brokers
-        self.is_own, self.name = name is None, name or ""
+        self.is_own = name is None
+        self.name = name or ""
         self.leftovers: list[str] = []
         self.lost_brokers: set[int] = set()
         self._own_names: list[str] = []
-        self._stored_bytes, self._freed_by_s = 0.0, 0.0
+        self._stored_bytes = 0.0
+        self._freed_by_s = 0.0
         if name is None:
             self.partitions = partitions or PARTITIONS_PER_BROKER * len(self.brokers)
             self._template = NewTopic(
@@ -75,7 +80,8 @@ class SearchTopic:
         topics = [topic for topic in admin.describe_topics([name]) if topic.partitions]
         if not topics:
             raise Failure(f"Topic {name} does not exist", "Omit --topic to use a temporary topic.")
-        self.partitions, self.replication_factor = len(topics[0].partitions), len(topics[0].partitions[0].replicas)
+        self.partitions = len(topics[0].partitions)
+        self.replication_factor = len(topics[0].partitions[0].replicas)
 
     def __enter__(self) -> Self:
         if self.is_own:
@@ -125,7 +131,8 @@ class SearchTopic:
 
     def refresh_brokers(self) -> None:
         """Look up which brokers the cluster has now. Raises Failure."""
-        former, self.brokers = self.brokers, self._admin.describe_cluster().brokers
+        former = self.brokers
+        self.brokers = self._admin.describe_cluster().brokers
         self.lost_brokers |= {broker.id for broker in former} - {broker.id for broker in self.brokers}
 
     def room_bytes(self) -> float | None:

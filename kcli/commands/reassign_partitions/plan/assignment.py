@@ -77,7 +77,9 @@ class _Rack:
 
     def __init__(self, brokers: Collection[int], random_below: RandomBelow) -> None:
         self.brokers = sorted(brokers)
-        self._offset, self._index, self._round = random_below(len(self.brokers)), 0, 0
+        self._offset = random_below(len(self.brokers))
+        self._index = 0
+        self._round = 0
 
     def restart_rounds(self) -> None:
         """Prepare for rounds that count from 0 again."""
@@ -86,9 +88,11 @@ class _Rack:
     def next(self, round_: int, max_count: int = 1) -> list[int]:
         """The next brokers for the partition of this round; empty if it has all of them."""
         if self._round != round_:
-            self._round, self._index = round_, 0
+            self._round = round_
+            self._index = 0
             self._offset = (self._offset + 1) % len(self.brokers)
-        size, start = len(self.brokers), self._offset + self._index
+        size = len(self.brokers)
+        start = self._offset + self._index
         count = min(max_count, size - self._index)
         self._index += count
         return [self.brokers[position % size] for position in range(start, start + count)]
@@ -103,7 +107,8 @@ class _Racks:
         self._racks: Mapping[str, _Rack] = {name: _Rack(by_rack[name], random_below) for name in self._names}
         self._random_below = random_below
         self._rounds = len(brokers)
-        self._round, self._offset = 0, random_below(len(self._names))
+        self._round = 0
+        self._offset = random_below(len(self._names))
 
     def place(self, factor: int) -> Replicas:
         if self._round == self._rounds > 1:

@@ -169,7 +169,8 @@ class _ReplicaBalancer:
         self, source: int, destination: int, exclude: TopicPartition | None = None
     ) -> TopicPartition | None:
         """The partition that can move from one broker to the other, and whose size evens out their bytes best."""
-        search, partitions = self._searches.setdefault((source, destination), _Search()), self._partitions[source]
+        search = self._searches.setdefault((source, destination), _Search())
+        partitions = self._partitions[source]
         search.candidates = [key for key in search.candidates if self._can_move(key, source, destination)]
         present = {*search.candidates}
         while search.position < len(partitions) and len(search.candidates) < MAX_CANDIDATES:
@@ -178,7 +179,8 @@ class _ReplicaBalancer:
             if key not in present and self._can_move(key, source, destination):
                 search.candidates.append(key)
                 present.add(key)
-        sizes, loads = self._layout.sizes, self._loads
+        sizes = self._layout.sizes
+        loads = self._loads
         ideal_size = max(0, (loads.bytes[source] - loads.bytes[destination]) / 2)
         candidates = (key for key in search.candidates if key != exclude)
         return min(candidates, key=lambda key: (abs(sizes.get(key, 0) - ideal_size), key), default=None)

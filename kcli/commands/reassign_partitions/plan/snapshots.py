@@ -69,7 +69,8 @@ def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
 
 
 def _partition_row(cluster: ClusterLayout, key: TopicPartition, paths: Mapping[ReplicaKey, str]) -> Row:
-    layout, replicas = cluster.layout, cluster.layout.partitions[key]
+    layout = cluster.layout
+    replicas = cluster.layout.partitions[key]
     row: Row = {
         "topic": key.topic,
         "partition": key.partition,
@@ -249,7 +250,8 @@ def _paths(broker: Row) -> list[str]:
 
 def _check_partitions(document: Mapping[str, Any], name: str) -> None:
     invalid = partial(_invalid, name)
-    paths, partition_places = {row["id"]: _paths(row) for row in document["brokers"]}, dict[TopicPartition, int]()
+    paths = {row["id"]: _paths(row) for row in document["brokers"]}
+    partition_places = dict[TopicPartition, int]()
     for index, row in enumerate(document["partitions"]):
         key = TopicPartition(row["topic"], row["partition"])
         replicas = row["replicas"]
@@ -269,7 +271,8 @@ def _check_partitions(document: Mapping[str, Any], name: str) -> None:
 
 def with_added_brokers(layout: ReplicaLayout, count: int) -> ReplicaLayout:
     """The layout with more brokers, which are empty. Each joins the smallest rack, and has the median capacity."""
-    brokers, disks = dict(layout.brokers), dict(layout.disks)
+    brokers = dict(layout.brokers)
+    disks = dict(layout.disks)
     rack_sizes = Counter(broker.rack for broker in brokers.values() if broker.rack)
     capacity = median_low(disk.capacity for disk in disks.values()) if disks else None
     first_id = max({*brokers}.union(*layout.partitions.values()), default=-1) + 1

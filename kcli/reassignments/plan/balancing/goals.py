@@ -130,7 +130,8 @@ def range_around(*shares: Sequence[float], tolerance: float = 0.0) -> FairRange:
     lows = []
     highs = []
     for own_shares in zip(*shares, strict=True):
-        least, most = min(own_shares), max(own_shares)
+        least = min(own_shares)
+        most = max(own_shares)
         lows.append(min(math.floor(least + _ROUNDING), math.ceil(least * (1 - tolerance))))
         highs.append(max(math.ceil(most - _ROUNDING), math.floor(most * (1 + tolerance))) if most else _ANY_COUNT)
     return FairRange(lows, highs)

@@ -117,7 +117,8 @@ class ReplicaAssignment(Assignment):
 
     def crowded_replicas(self, partition: int) -> list[int]:
         """The replicas in the fullest racks, if one of them could go to a rack that has at least two less."""
-        assigned, racks = self.assigned[partition], self._layout.racks
+        assigned = self.assigned[partition]
+        racks = self._layout.racks
         if len({racks[broker] for broker in assigned}) == len(assigned):
             return []
         fullest = self._in_fullest_racks(partition, assigned)
@@ -155,7 +156,8 @@ class ReplicaAssignment(Assignment):
 
     def move_to(self, moves: Moves) -> None:
         """Make the moves of a plan. Where it can, a replica is replaced by one in its own rack."""
-        layout, racks = self._layout, self._layout.racks
+        layout = self._layout
+        racks = self._layout.racks
         for partition in layout.partitions(moves):
             assigned = self.assigned[partition]
             target = {*layout.numbers(moves[layout.keys[partition]])}

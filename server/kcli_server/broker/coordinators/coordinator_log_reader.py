@@ -35,7 +35,8 @@ async def read_replica(partition: Partition, offset: int, load_bytes: int, clock
 
     Raises Rejected: the log cannot be read, or holds an invalid batch.
     """
-    offset, end = max(offset, partition.log_start_offset), partition.leo
+    offset = max(offset, partition.log_start_offset)
+    end = partition.leo
     turn_ends = clock.now_ms() + SLICE_MS
     while offset < end:
         log_slice = partition.read(offset, load_bytes, end, minimum_one=True)
@@ -129,7 +130,8 @@ class LeaderReader(NamedTuple):
             row = response.responses[0].partitions[0]
             _raise_error(row.error_code)
             assert not isinstance(row.records, list)
-            previous_offset, data = offset, row.records or b""
+            previous_offset = offset
+            data = row.records or b""
             for position, header in batch.headers(data):
                 take(data, position, header)
                 offset = header.next_offset

@@ -97,9 +97,11 @@ class CoordinatorRuntime(Generic[C]):
         of partitions most keys would belong to other shards, which do not have their state.
         """
         if topic is None:
-            self._partitions, self._topic_id = self._configured_partitions, None
+            self._partitions = self._configured_partitions
+            self._topic_id = None
         elif topic.topic_id != self._topic_id:
-            self._partitions, self._topic_id = len(topic.partitions), topic.topic_id
+            self._partitions = len(topic.partitions)
+            self._topic_id = topic.topic_id
         elif len(topic.partitions) != self._partitions and not self._warned:
             self._warned = True
             logger.warning(PARTITIONS_ADDED, self.topic, len(topic.partitions), self._partitions)

@@ -391,7 +391,8 @@ class CoordinatorShard(Generic[C]):
         self._waiting.append((self._end, callback))
 
     def _on_commit(self) -> None:
-        waiting, hw = self._waiting, self.partition.hw
+        waiting = self._waiting
+        hw = self.partition.hw
         while waiting and waiting[0][0] <= hw:
             waiting.popleft()[1](None)
         if waiting and self.partition.log.failed:
@@ -443,7 +444,8 @@ class CoordinatorShard(Generic[C]):
             self.loading = None  # a cancelled task keeps its frames, and so this shard
         self._timers.close()
         error = Rejected(ErrorCode.NOT_COORDINATOR)
-        waiting, self._waiting = self._waiting, deque()
+        waiting = self._waiting
+        self._waiting = deque()
         for _, callback in waiting:
             callback(error)
         for future in self._parked.values():

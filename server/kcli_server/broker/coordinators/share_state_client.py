@@ -28,7 +28,8 @@ from kcli_server.shares.share_coordinator_shard import SharePartitionKey
 
 ATTEMPT_MS = 5_000  # timeout of one attempt
 RETRY_FOR_MS = 10_000
-FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 20, 1_000
+FIRST_PAUSE_MS = 20
+LONGEST_PAUSE_MS = 1_000
 RETRIABLE = (
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -46,8 +47,11 @@ class _Api(NamedTuple):
     answer: Callable[[ShareCoordinator, Any], Awaitable[Any]]
 
 
-_I, _R, _W = initialize_share_group_state, read_share_group_state, write_share_group_state
-_D, _S = delete_share_group_state, read_share_group_state_summary
+_I = initialize_share_group_state
+_R = read_share_group_state
+_W = write_share_group_state
+_D = delete_share_group_state
+_S = read_share_group_state_summary
 INITIALIZE = _Api(
     ApiKey.INITIALIZE_SHARE_GROUP_STATE,
     _I.InitializeShareGroupStateRequest,
@@ -116,7 +120,9 @@ class ShareStateClient:
 
     async def _request(self, api: _Api, rows: Mapping[SharePartitionKey, Any]) -> dict[SharePartitionKey, Any]:
         """Send rows of one group until all are answered; return the last result for each."""
-        answers, remaining, pause_ms = dict[SharePartitionKey, Any](), dict(rows), FIRST_PAUSE_MS
+        answers = dict[SharePartitionKey, Any]()
+        remaining = dict(rows)
+        pause_ms = FIRST_PAUSE_MS
         until_ms = self._clock.now_ms() + RETRY_FOR_MS
         while True:
             answers.update(await self._attempt(api, remaining))

@@ -197,7 +197,8 @@ class TxnMarkerSender:
             task.add_done_callback(self._completing.discard)
 
     async def _complete(self, ended: EndingTransaction) -> None:
-        id_, txn = ended.effect.transactional_id, ended.effect.txn
+        id_ = ended.effect.transactional_id
+        txn = ended.effect.txn
         while ended.shard.state is ShardState.ACTIVE:
             try:
                 ended.shard.apply(lambda core, now: complete_transaction(core, now, id_, txn))
@@ -227,10 +228,10 @@ class TxnMarkerSender:
 def _marker(ending: EndingTransaction, partitions: Collection[TopicPartition]) -> WritableTxnMarker:
     txn = ending.effect.txn
     return WritableTxnMarker(
-        txn.producer_id,
-        txn.producer_epoch,
-        txn.is_commit,
-        [WritableTxnMarkerTopic(topic, indexes) for topic, indexes in partitions_by_topic(partitions).items()],
-        ending.shard.epoch,
-        txn.version,
+        producer_id=txn.producer_id,
+        producer_epoch=txn.producer_epoch,
+        transaction_result=txn.is_commit,
+        topics=[WritableTxnMarkerTopic(topic, indexes) for topic, indexes in partitions_by_topic(partitions).items()],
+        coordinator_epoch=ending.shard.epoch,
+        transaction_version=txn.version,
     )

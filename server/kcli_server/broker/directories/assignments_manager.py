@@ -30,7 +30,8 @@ from kcli_protocol.messages.assign_replicas_to_dirs import (
 
 logger = logging.getLogger(__name__)
 
-RETRY_MS, RETRY_MAX_MS = 50, 5_000
+RETRY_MS = 50
+RETRY_MAX_MS = 5_000
 REPLICAS_A_REQUEST = 1_000
 Send = Callable[[AssignReplicasToDirsRequest], Awaitable[AssignReplicasToDirsResponse]]
 

@@ -84,7 +84,8 @@ class ReplicaMoves:
         directory = self._check_directory(partition.topic, partition.index, path)
         if partition.log.failed:
             raise Rejected(ErrorCode.KAFKA_STORAGE_ERROR)
-        future_logs, key = self._logs.future_logs, (partition.topic, partition.index)
+        future_logs = self._logs.future_logs
+        key = (partition.topic, partition.index)
         copy = future_logs.get(*key)
         if copy is not None:
             if self._logs.dir_of(copy) is directory:
@@ -143,7 +144,8 @@ class ReplicaMoves:
 
     async def _run(self, future: FutureReplica) -> None:
         partition = future.partition
-        source, target = self._logs.dir_of(partition.log), self._logs.dir_of(future.log)
+        source = self._logs.dir_of(partition.log)
+        target = self._logs.dir_of(future.log)
         async with self._running:
             logger.info("moving %s from %s to %s", partition, source.path, target.path)
             try:
@@ -182,7 +184,8 @@ class ReplicaMoves:
 
     async def _copy(self, future: FutureReplica, target: LogDir) -> None:
         """Copy the log, then replace it by the copy. Raises Rejected."""
-        partition, confirmed = future.partition, False
+        partition = future.partition
+        confirmed = False
         while True:
             if partition.log.failed or future.log.failed:
                 raise StorageFailed("a directory failed")

@@ -81,7 +81,8 @@ class BrokerLifecycle:
 
         Raises Rejected: the controller refuses this broker, or initial.broker.registration.timeout.ms is over.
         """
-        self._end_points, last_warning = end_points, ""
+        self._end_points = end_points
+        last_warning = ""
         deadline = self._clock.now_ms() + self._config.number("initial.broker.registration.timeout.ms")
         while True:
             try:
@@ -133,17 +134,17 @@ class BrokerLifecycle:
         """
         names = [listener.name for listener in self._config.advertised_listeners]
         request = broker_registration.BrokerRegistrationRequest(
-            self._node_id,
-            self._cluster_id,
-            self._incarnation,
-            [
+            broker_id=self._node_id,
+            cluster_id=self._cluster_id,
+            incarnation_id=self._incarnation,
+            listeners=[
                 broker_registration.Listener(
                     end_point.name, end_point.host, end_point.port, end_point.security_protocol
                 )
                 for end_point in _select(self._end_points, names)
             ],
-            [broker_registration.Feature(name, *levels) for name, levels in SUPPORTED.items()],
-            self._config.rack,
+            features=[broker_registration.Feature(name, *levels) for name, levels in SUPPORTED.items()],
+            rack=self._config.rack,
             log_dirs=[directory.directory_id for directory in self._logs.dirs if directory.directory_id is not None],
             previous_broker_epoch=previous_epoch,
         )

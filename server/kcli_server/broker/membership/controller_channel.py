@@ -172,7 +172,8 @@ class ControllerChannel:
             self._in_flight[name] -= 1
 
     async def _until_answered(self, attempt: Callable[[int], Any], timeout_ms: int) -> Any:
-        deadline, reason = self._clock.now_ms() + timeout_ms, ""
+        deadline = self._clock.now_ms() + timeout_ms
+        reason = ""
         while True:
             changed = self._changed
             left_ms = max(deadline - self._clock.now_ms(), 1)

@@ -75,4 +75,6 @@ def replication_error(partition: Partition, leader_epoch: LeaderEpoch, next_offs
 
 
 def _fail(row: PartitionProduceResponse, code: ErrorCode) -> None:
-    row.error_code, row.base_offset, row.log_start_offset = code, -1, -1
+    row.error_code = code
+    row.base_offset = -1
+    row.log_start_offset = -1

@@ -135,7 +135,8 @@ class Partition:
         else:
             self.leader.max_lag_ms = max_lag_ms
             self._update_registration(self.leader, registration, min_isr)
-        self.leader_id, self.leader_epoch = registration.leader, registration.leader_epoch
+        self.leader_id = registration.leader
+        self.leader_epoch = registration.leader_epoch
         self.in_sync = node in registration.isr
         self.partition_epoch = registration.partition_epoch
 
@@ -162,7 +163,8 @@ class Partition:
             self._apply_leader_effects(self.leader.recovering())
 
     def _update_registration(self, leader: PartitionLeader, registration: Registration, min_isr: int) -> None:
-        isr, epoch = frozenset(registration.isr), registration.partition_epoch
+        isr = frozenset(registration.isr)
+        epoch = registration.partition_epoch
         effects = leader.registered(registration.replicas, isr, epoch, self._clock.now_ms())
         self._apply_leader_effects(effects + leader.min_isr_set(min_isr))
         self.wake_idle()
@@ -193,7 +195,8 @@ class Partition:
         hw = self.hw
         assert log.leo >= hw
         self.log.on_change = None
-        self.log, log.hw = log, hw
+        self.log = log
+        log.hw = hw
         log.on_change = self.wake_idle
         self.wake_idle()
         if self.leader is not None:
@@ -277,7 +280,9 @@ class Partition:
 
     def write(self) -> None:
         """Write everything staged. After an error, `log.failed` is set."""
-        log, leader, size = self.log, self.leader, self._staged_bytes
+        log = self.log
+        leader = self.leader
+        size = self._staged_bytes
         self._staged_bytes = 0
         try:
             log.write()
@@ -394,7 +399,8 @@ class Partition:
         return None
 
     def _set_high_watermark(self, hw: int) -> None:
-        size, self._uncommitted_bytes = self._uncommitted_bytes, 0
+        size = self._uncommitted_bytes
+        self._uncommitted_bytes = 0
         self.log.hw = hw
         if self.idle_readers:
             self.wake_idle()

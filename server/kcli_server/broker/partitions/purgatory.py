@@ -60,7 +60,8 @@ class DelayedFetch:
         self.follows = follows
         self.quiet = True  # no data was added yet
         self._future: asyncio.Future[bool] = loop.create_future()
-        self._missing_bytes, self._partitions = missing_bytes, list(partitions)
+        self._missing_bytes = missing_bytes
+        self._partitions = list(partitions)
         self._session = {} if session is None else session
         self._session[self] = None
         self._timer = loop.call_later(wait_ms / 1000, self._end, False)
@@ -132,7 +133,8 @@ class OffsetWaiters:
     def release_all(self) -> None:
         if not self.waiting:
             return
-        waiting, self.waiting = self.waiting, []
+        waiting = self.waiting
+        self.waiting = []
         for _, _, wake in sorted(waiting, key=lambda entry: entry[:2]):
             wake()
 

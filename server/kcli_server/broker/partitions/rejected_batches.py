@@ -55,7 +55,8 @@ class RejectedBatches:
         header = batch.header(records)
         if header.magic != MAGIC or header.producer_id < 0 or header.base_sequence < 0 or header.is_transactional:
             return
-        key, now_ms = _ProducerPartition(topic, index, header.producer_id, header.producer_epoch), self._clock.now_ms()
+        key = _ProducerPartition(topic, index, header.producer_id, header.producer_epoch)
+        now_ms = self._clock.now_ms()
         self._last_noted_ms = now_ms
         remembered = self._lowest.get(key)
         if remembered is None or now_ms - remembered[1] >= REMEMBERED_MS:

@@ -32,7 +32,8 @@ from kcli_server.replication.partition_leader import PartitionLeader, ProposeIsr
 
 logger = logging.getLogger(__name__)
 
-RETRY_MS, RETRY_MAX_MS = 50, 1_000
+RETRY_MS = 50
+RETRY_MAX_MS = 1_000
 PARTITIONS_A_REQUEST = 250  # so that the controller is not blocked for long
 REFUSED = (ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED)
 Send = Callable[[AlterPartitionRequest], Awaitable[AlterPartitionResponse]]

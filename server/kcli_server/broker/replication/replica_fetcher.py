@@ -242,7 +242,8 @@ class ReplicaFetcher:
                 await asyncio.sleep(self._settings.backoff_ms / 1000)
 
     async def _fetch(self) -> FetchResponse:
-        session_request, settings = self._session.request(), self._settings
+        session_request = self._session.request()
+        settings = self._settings
         request = FetchRequest(
             replica_id=self._node_id,
             replica_state=ReplicaState(self._node_id, self._broker_epoch()),
@@ -280,7 +281,8 @@ class ReplicaFetcher:
     def _on_response(self) -> None:
         if self._failed_requests > WARN_AFTER_FAILURES:
             logger.info("fetching from broker %d works again", self.leader)
-        self._last_answer_ms, self._failed_requests = self._clock.now_ms(), 0
+        self._last_answer_ms = self._clock.now_ms()
+        self._failed_requests = 0
 
     async def _handle_response(self, response: FetchResponse) -> None:
         """Process the leader's response for each partition.
@@ -306,7 +308,8 @@ class ReplicaFetcher:
         self, key: TopicIdPartition, requested: FetchPartition, row: PartitionData, *, synced: bool = False
     ) -> bool:
         """Apply the answer for one partition; return whether its log ends outside of the leader's log."""
-        partition, position = self.partitions.get(key), _position(requested)
+        partition = self.partitions.get(key)
+        position = _position(requested)
         if partition is None:
             return False
         if row.records and not synced and partition.log.roll_needs_sync(len(row.records)):

@@ -98,7 +98,9 @@ class FetchResult:
         minimum_one  the first batch is read even if it is larger than `max_bytes`
         """
         leader = self._require_role(partition, want.current_leader_epoch)
-        log, offset, follower = partition.log, want.fetch_offset, self.follower
+        log = partition.log
+        offset = want.fetch_offset
+        follower = self.follower
         if want.last_fetched_epoch >= 0:
             epoch, end = log.epochs.end_offset_for(want.last_fetched_epoch, log.leo)
             if epoch < 0:
@@ -127,7 +129,8 @@ class FetchResult:
         """The leader's state; None if this node follows. Raises Rejected unless it may serve the client."""
         if self.any_replica:
             return partition.require_replica(current_leader_epoch)
-        leader, follower = partition.require_leader(current_leader_epoch), self.follower
+        leader = partition.require_leader(current_leader_epoch)
+        follower = self.follower
         if follower is not None and not leader.is_current_replica(follower.replica, follower.broker_epoch):
             # A replica that names the epoch may have newer metadata than this leader.
             names_epoch = current_leader_epoch != ANY_EPOCH
@@ -178,7 +181,8 @@ class FetchReader:
         for tracked in partitions:
             want = tracked.want
             if (requested_topic := tracked.topic_id if self._by_id else tracked.topic) is not topic:
-                topic, replicas = requested_topic, broker.replica_manager.replicas_of(requested_topic)
+                topic = requested_topic
+                replicas = broker.replica_manager.replicas_of(requested_topic)
             try:
                 partition = replicas.get(want.partition) or broker.partition(requested_topic, want.partition)
                 if may_refer and partition.leader is not None:
@@ -234,7 +238,8 @@ def _rest(result: FetchResult, partition: Partition, session: FetchSession, trac
 
 
 def _row_without_records(partition: Partition) -> PartitionData:
-    hw, log = partition.hw, partition.log
+    hw = partition.hw
+    log = partition.log
     row = PartitionData(partition.index, 0, hw, min(log.lso(hw), hw), log.log_start_offset)
     row.aborted_transactions = None
     row.records = b""

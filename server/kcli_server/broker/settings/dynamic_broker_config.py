@@ -76,11 +76,10 @@ class DynamicBrokerConfig:
 
 
 def _compaction(settings: BrokerSettings) -> CleanerLimits:
-    enabled, threads = settings.value("log.cleaner.enable"), settings.value("log.cleaner.threads")
-    buffer_bytes, rate = (
-        settings.value("log.cleaner.dedupe.buffer.size"),
-        settings.value("log.cleaner.io.max.bytes.per.second"),
-    )
+    enabled = settings.value("log.cleaner.enable")
+    threads = settings.value("log.cleaner.threads")
+    buffer_bytes = settings.value("log.cleaner.dedupe.buffer.size")
+    rate = settings.value("log.cleaner.io.max.bytes.per.second")
     backoff_ms = settings.value("log.cleaner.backoff.ms")
     assert isinstance(threads, int)
     assert isinstance(buffer_bytes, int)

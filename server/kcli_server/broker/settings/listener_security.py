@@ -28,7 +28,8 @@ from kcli_server.security.listener_access import (
 )
 
 logger = logging.getLogger(__name__)
-BETWEEN_BROKERS, TO_CONTROLLERS = "sasl.mechanism.inter.broker.protocol", "sasl.mechanism.controller.protocol"
+BETWEEN_BROKERS = "sasl.mechanism.inter.broker.protocol"
+TO_CONTROLLERS = "sasl.mechanism.controller.protocol"
 
 
 class ListenerSecurity:
@@ -38,7 +39,8 @@ class ListenerSecurity:
     """
 
     def __init__(self, config: NodeConfig, network: Network) -> None:
-        self._config, self._network = config, network
+        self._config = config
+        self._network = network
         self._access = {
             listener.name: listener_access(config.static, listener)
             for listener in config.listeners
@@ -126,7 +128,8 @@ class ListenerSecurity:
         """Controllers cannot use SCRAM: its passwords are in the metadata log, which they can read only after an
         election.
         """
-        config, mechanism = self._config, self._config.word(TO_CONTROLLERS)
+        config = self._config
+        mechanism = self._config.word(TO_CONTROLLERS)
         has_peers = max(len(config.voters), len(config.bootstrap_servers)) > 1
         sasl = config.protocols.get(config.controller_listener_names[0], "PLAINTEXT").startswith("SASL")
         if config.is_controller and has_peers and sasl and mechanism in scram.MECHANISMS:
@@ -138,7 +141,8 @@ class ListenerSecurity:
 
     def _check_mechanism(self) -> None:
         """The inter-broker listener must accept the mechanism that brokers use."""
-        listener, mechanism = self._config.inter_broker_listener_name, self._config.word(BETWEEN_BROKERS)
+        listener = self._config.inter_broker_listener_name
+        mechanism = self._config.word(BETWEEN_BROKERS)
         access = self._access.get(listener)
         if access is not None and access.mechanisms and mechanism not in access.mechanisms:
             raise SecurityError(

@@ -41,10 +41,13 @@ logger = logging.getLogger(__name__)
 LETTERS_AT_ONCE = 200
 COPIED_BYTES = 1 << 20  # read at a time, to copy records into letters
 MAX_DECOMPRESSED_BYTES = 64 << 20  # records of batches with more are not copied
-REPLICAS_MS, ANSWER_MS = 30_000, 35_000  # how long the leader waits for its replicas, and this broker for the leader
-FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 100, 5_000
+REPLICAS_MS = 30_000  # how long the leader waits for its replicas
+ANSWER_MS = 35_000  # how long this broker waits for the leader
+FIRST_PAUSE_MS = 100
+LONGEST_PAUSE_MS = 5_000
 SILENT_ATTEMPTS = 5
-MAX_LOGGED_GROUPS, MAX_COUNTED_GROUPS = 1_000, 10_000
+MAX_LOGGED_GROUPS = 1_000
+MAX_COUNTED_GROUPS = 10_000
 RETRIABLE = frozenset(
     {
         ErrorCode.FENCED_LEADER_EPOCH,

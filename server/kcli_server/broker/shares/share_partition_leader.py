@@ -212,7 +212,8 @@ class SharePartitionLeader:
 
     async def _write_all(self) -> None:
         while self._pending_writes:
-            writes, self._pending_writes = self._pending_writes, []
+            writes = self._pending_writes
+            self._pending_writes = []
             error = self.failure
             if error is None:
                 try:
@@ -230,7 +231,12 @@ class SharePartitionLeader:
         last = changes[-1]
         batches = [StateBatch(*batch) for change in changes for batch in change.state_batches]
         return PartitionData(
-            self._key.partition, self._state_epoch, self.epoch, last.start_offset, last.complete_count, batches
+            partition=self._key.partition,
+            state_epoch=self._state_epoch,
+            leader_epoch=self.epoch,
+            start_offset=last.start_offset,
+            delivery_complete_count=last.complete_count,
+            state_batches=batches,
         )
 
     def _finish_writes(self, writes: Iterable[PendingWrite], error: Rejected | None) -> None:
@@ -261,7 +267,8 @@ class SharePartitionLeader:
     async def _write_letters(self) -> None:
         assert self.deliveries is not None
         while self._dead_records:
-            dead_records, self._dead_records = self._dead_records, []
+            dead_records = self._dead_records
+            self._dead_records = []
             try:
                 await self._write_dead_letters(self.group_id, self.partition, dead_records)
             except Exception as e:

@@ -31,7 +31,8 @@ class _PendingCreation(NamedTuple):
 
 class AutoTopicCreation:
     def __init__(self, channel: ControllerChannel, clock: Clock) -> None:
-        self._channel, self._clock = channel, clock
+        self._channel = channel
+        self._clock = clock
         self._pending: dict[str, _PendingCreation] = {}
 
     async def create(self, topics: Sequence[CreatableTopic]) -> dict[str, CreatableTopicResult]:
@@ -57,7 +58,8 @@ class AutoTopicCreation:
 
         Internal topics are not created here: the coordinators create them with settings of their own.
         """
-        partitions, replicas = config.number("num.partitions"), config.number("default.replication.factor")
+        partitions = config.number("num.partitions")
+        replicas = config.number("default.replication.factor")
         topics = [CreatableTopic(name, partitions, replicas) for name in names if name not in INTERNAL_TOPICS]
         codes = {name: ErrorCode(row.error_code) for name, row in (await self.create(topics)).items()}
         return {

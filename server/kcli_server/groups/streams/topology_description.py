@@ -19,7 +19,8 @@ from kcli_protocol.messages.streams_group_topology_description_update import (
 
 IN_MEMORY_PLUGIN = "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"
 # The pauses between two requests for the same description.
-FIRST_PAUSE_MS, LONGEST_PAUSE_MS = 30_000, 3_600_000
+FIRST_PAUSE_MS = 30_000
+LONGEST_PAUSE_MS = 3_600_000
 
 
 class DescriptionStatus(IntEnum):
@@ -44,7 +45,8 @@ class DescriptionUse(StrEnum):
 
     def __new__(cls, name: str, words: str) -> "DescriptionUse":
         use = str.__new__(cls, name)
-        use._value_, use.words = name, words
+        use._value_ = name
+        use.words = words
         return use
 
     STORED = "set-success", "Topology descriptions of streams groups that members sent"
@@ -97,10 +99,10 @@ def _node(node: TopologyDescriptionNode) -> describe_messages.TopologyDescriptio
         return list(dict.fromkeys(values)) if of in (None, node.node_type) else []
 
     return describe_messages.TopologyDescriptionNode(
-        node.name,
-        node.node_type,
-        names(node.source_topics, of=NodeType.SOURCE),
-        node.sink_topic if node.node_type == NodeType.SINK else None,
-        names(node.stores, of=NodeType.PROCESSOR),
-        names(node.successors),
+        name=node.name,
+        node_type=node.node_type,
+        source_topics=names(node.source_topics, of=NodeType.SOURCE),
+        sink_topic=node.sink_topic if node.node_type == NodeType.SINK else None,
+        stores=names(node.stores, of=NodeType.PROCESSOR),
+        successors=names(node.successors),
     )

@@ -12,7 +12,8 @@ from kcli_server.model.settings.definition import Setting, Table, Value, parse, 
 from kcli_server.model.settings.validators import AT_LEAST_0, AT_LEAST_1, DurationOr, EachOf, OneOf, Range
 
 DEAD_LETTERS = "errors.deadletterqueue.topic.name"
-STREAMS_ASSIGNOR, STREAMS_TAGS = "streams.assignor.name", "streams.rack.aware.assignment.tags"
+STREAMS_ASSIGNOR = "streams.assignor.name"
+STREAMS_TAGS = "streams.rack.aware.assignment.tags"
 
 GROUP: Table = table(
     (
@@ -99,7 +100,8 @@ CLIENT_METRICS: Table = table(
     )
 )
 
-MIN_INTERVAL_MS, MAX_INTERVAL_MS = 100, 3_600_000
+MIN_INTERVAL_MS = 100
+MAX_INTERVAL_MS = 3_600_000
 MATCHES = (
     "client_instance_id",
     "client_id",
@@ -139,7 +141,8 @@ def check_group(
             f"Registered assignors are: [{', '.join(streams_assignors)}].",
         )
     for kind in _PAIRS:
-        session, heartbeat = f"{kind}.session.timeout.ms", f"{kind}.heartbeat.interval.ms"
+        session = f"{kind}.session.timeout.ms"
+        heartbeat = f"{kind}.heartbeat.interval.ms"
         if _number(parsed, GROUP[session]) <= _number(parsed, GROUP[heartbeat]):
             raise Rejected(ErrorCode.INVALID_CONFIG, f"{session} must be greater than {heartbeat}")
     if str(parsed.get(DEAD_LETTERS, "")).startswith("__"):
@@ -153,8 +156,10 @@ def within_bounds(values: Mapping[str, str], bounds: Mapping[str, int]) -> Mappi
         match = _BOUNDED.fullmatch(name)
         if match is None:
             continue
-        kind, rest = match[1], match[2].removeprefix("num.")
-        least, most = bounds.get(f"group.{kind}.min.{rest}"), bounds.get(f"group.{kind}.max.{rest}")
+        kind = match[1]
+        rest = match[2].removeprefix("num.")
+        least = bounds.get(f"group.{kind}.min.{rest}")
+        most = bounds.get(f"group.{kind}.max.{rest}")
         if least is not None:
             effective[name] = str(max(int(effective[name]), least))
         if most is not None:
@@ -166,8 +171,10 @@ def _check_bounds(name: str, value: Value, bounds: Mapping[str, int]) -> None:
     match = _BOUNDED.fullmatch(name)
     if match is None or not isinstance(value, int):
         return
-    kind, rest = match[1], match[2].removeprefix("num.")
-    least, most = bounds.get(f"group.{kind}.min.{rest}"), bounds.get(f"group.{kind}.max.{rest}")
+    kind = match[1]
+    rest = match[2].removeprefix("num.")
+    least = bounds.get(f"group.{kind}.min.{rest}")
+    most = bounds.get(f"group.{kind}.max.{rest}")
     if (least is None or least <= value) and (most is None or value <= most):
         return
     if least is None:

@@ -21,7 +21,8 @@ from kcli_server.model.settings.validators import (
     ThrottledReplicas,
 )
 
-HOUR_MS, MINUTE_MS = 3_600_000, 60_000
+HOUR_MS = 3_600_000
+MINUTE_MS = 60_000
 INTERNAL_SEGMENT_BYTES = "internal.segment.bytes"  # for tests: KIP-1030 forbids segments below 1 MB otherwise
 CODECS = OneOf("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer")
 POLICIES = EachOf("compact", "delete")

@@ -44,7 +44,8 @@ def list_contexts(call: Call) -> Decision:
 
 
 def list_subjects(call: Call) -> Decision:
-    state, prefix = call.state, call.parameter("subjectPrefix", ALL_CONTEXTS)
+    state = call.state
+    prefix = call.parameter("subjectPrefix", ALL_CONTEXTS)
     subjects = (subject for subject in state.subjects() if subject_names.has_prefix(subject, prefix))
     if call.flag("deletedOnly"):
         return Decision(call.page(subject for subject in subjects if not state.has_subject(subject)))
@@ -55,8 +56,10 @@ def list_subjects(call: Call) -> Decision:
 def list_schemas(call: Call) -> Decision:
     """With `aliases`, a subject is also listed if one of its aliases has the prefix."""
     call.refuse_parameters("associations", "resourceType", "associationType", "lifecycle")
-    deleted, first = call.flag("deleted"), -1 if call.flag("latestOnly") else 0
-    prefix, rule_type = call.parameter("subjectPrefix"), call.parameter("ruleType")
+    deleted = call.flag("deleted")
+    first = -1 if call.flag("latestOnly") else 0
+    prefix = call.parameter("subjectPrefix")
+    rule_type = call.parameter("ruleType")
     aliases = _aliases_by_subject(call, prefix) if call.flag("aliases") else {}
     versions = (
         version
@@ -161,7 +164,8 @@ def _versions_with_id(call: Call) -> list[Version]:
         raise RegistryError(Code.NO_SUCH_PATH, "HTTP 404 Not Found")
     context, name = subject_names.split(call.parameter("subject"))
     for candidate in sorted(call.state.contexts) if name and context == DEFAULT_CONTEXT else [context]:
-        versions, subject = call.state.versions_with_id(candidate, schema_id), subject_names.join(candidate, name)
+        versions = call.state.versions_with_id(candidate, schema_id)
+        subject = subject_names.join(candidate, name)
         if any(version.subject == subject for version in versions):
             return sorted(versions, key=lambda version: version.subject != subject)
     if versions := call.state.versions_with_id(context, schema_id):

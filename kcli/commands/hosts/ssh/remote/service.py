@@ -57,7 +57,8 @@ def serve(request: Request) -> Answer:
 
     unit  the name of their systemd unit; None: their keeper is a daemon
     """
-    home, unit = request["home"], request["unit"]
+    home = request["home"]
+    unit = request["unit"]
     with locked(home):
         try:
             if "stop" in request["steps"]:
@@ -76,7 +77,8 @@ def retire(request: Request) -> Answer:
 
     The files in `forget` are removed.
     """
-    home, unit = request["home"], request["unit"]
+    home = request["home"]
+    unit = request["unit"]
     with locked(home):
         _stop(home, unit)
         if _has_unit(unit):
@@ -217,7 +219,8 @@ def _wait_until_listening(home: str, node: dict[str, Any], log_end: int) -> None
 
     Raises _Ended, Refusal: it takes too long.
     """
-    began, first_pid = time.monotonic(), None
+    began = time.monotonic()
+    first_pid = None
     while True:
         server = processes.servers(home).get(_config(node))
         if server is not None and processes.listens(server["pid"], node["port"]):

@@ -9,7 +9,9 @@ from collections.abc import Sequence
 from kcli.commands.perf.max_rate.model import Bottleneck, Cause, Outcome, Step
 
 # Shares of the time of all processors, and of one.
-BUSY_MACHINE, BUSY_PROCESS, IDLE_PROCESS = 0.9, 0.85, 0.1
+BUSY_MACHINE = 0.9
+BUSY_PROCESS = 0.85
+IDLE_PROCESS = 0.1
 MOSTLY = 0.5
 # The share of the records that decides about the 99th percentile.
 SLOWEST = 0.01
@@ -76,7 +78,8 @@ def _own_cause(missed: Step, runs_here: bool, *, depends_on_rate: bool) -> tuple
 
 
 def _other_cause(missed: Step, runs_here: bool, lacks_producers: bool) -> tuple[Cause, str]:
-    evidence, symptom = missed.measurement.evidence, SYMPTOMS[missed.outcome]
+    evidence = missed.measurement.evidence
+    symptom = SYMPTOMS[missed.outcome]
     if lacks_producers:
         return Cause.UNKNOWN, f"the limit was missed, but more than --producers {missed.plan.producers} may meet it"
     if runs_here and evidence.machine_busy is None:

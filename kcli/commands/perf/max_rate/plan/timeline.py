@@ -13,7 +13,9 @@ from kcli.perf.plan import Pace
 from kcli_protocol.records.batch import Header
 
 # The places of a look at a connection that has requests in flight.
-CONGESTED, ON_THE_WAY, AT_BROKER = "congested", "on the way", "at the broker"
+CONGESTED = "congested"
+ON_THE_WAY = "on the way"
+AT_BROKER = "at the broker"
 
 
 def _ends_ms(plan: StepPlan, parts: int) -> list[float]:
