@@ -34,11 +34,20 @@ READER_BUGS = (
         "reader",
         "kcli/commands/console_consumer/group_printer.py",
         """    def stop(self, keys: Collection[TopicPartition]) -> None:
-        self._uncount(self._queue.drop(keys))""",
+        self._give_up(keys)""",
         """    def stop(self, keys: Collection[TopicPartition]) -> None:
         pass""",
         "two members print the same records",
         8,
+    ),
+    (
+        "the-rest-of-a-chunk-is-printed",
+        "reader",
+        "kcli/commands/console_consumer/group_printer.py",
+        "if batch.key not in self._given_up:",
+        "if True:",
+        "a member prints records of a partition that it gave up while its output was blocked",
+        45,
     ),
     (
         "who-leaves-does-not-wait-for-a-rebalance",

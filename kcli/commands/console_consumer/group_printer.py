@@ -8,8 +8,10 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from functools import partial
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.group.group_reader import GroupListener, GroupReader
 from kcli.client.model import TopicPartition
+from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
 from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedRecords
 from kcli.commands.console_consumer.printer import FLUSH_BYTES, Printer, Source
@@ -40,6 +42,16 @@ class GroupPrinter(Printer, GroupListener):
         self._check = check
         self._now_ms = now_ms
         self._queue = OutputQueue()
+        self._given_up: set[TopicPartition] = set()  # since the current chunk began
+
+    def print_chunk(self, chunk: FetchedChunk) -> None:
+        self._given_up.clear()
+        super().print_chunk(chunk)
+
+    def print_batch(self, batch: FetchedBatch) -> None:
+        """Skip the batch if its partition was given up while earlier batches of its chunk were being written."""
+        if batch.key not in self._given_up:
+            super().print_batch(batch)
 
     def write(self) -> None:
         """Write what has been printed, as fast as the output accepts it. Raises Stopped, Failure, OSError."""
@@ -98,6 +110,10 @@ class GroupPrinter(Printer, GroupListener):
             printed.append(PrintedRecords(source.key, text, record.offset + 1, 1))
         return [*printed[:-1], printed[-1]._replace(next_offset=next_offset)]
 
+    def _give_up(self, keys: Collection[TopicPartition]) -> None:
+        self._given_up.update(keys)
+        self._uncount(self._queue.drop(keys))
+
     def _uncount(self, count: int) -> None:
         self.count -= count
         self.remaining += count
@@ -109,7 +125,7 @@ class GroupPrinter(Printer, GroupListener):
         return self._queue.partial_keys
 
     def stop(self, keys: Collection[TopicPartition]) -> None:
-        self._uncount(self._queue.drop(keys))
+        self._give_up(keys)
 
     def revoked(self, keys: Collection[TopicPartition]) -> None:
-        self._uncount(self._queue.drop(keys))
+        self._give_up(keys)
