@@ -73,7 +73,7 @@ def monitor(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Itera
     """The address of the page, with its key."""
     options = ("--interval", "2", "--allow-changes", "--bootstrap-server", cluster.bootstrap)
     with running_monitor(tmp_path_factory.mktemp("state"), *options) as url:
-        until(lambda: "Broker 2 is not alive" in response_text(url, "overview"), 2 * WAIT_S, "the finding")
+        until(lambda: "Broker 2 is down" in response_text(url, "overview"), 2 * WAIT_S, "the finding")
         yield url
 
 

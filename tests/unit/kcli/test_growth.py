@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kcli.client.model import Broker, Partition, Topic
+from kcli.client.model import Broker, Partition, Topic, TopicPartition
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.commands.leader_election import plan as elections
 from kcli.commands.reassign_partitions.plan import assignment, equal_counts
@@ -28,7 +28,8 @@ BROKERS = range(1, 9)
 def cluster(topics: int) -> ReplicaLayout:
     """Topics with four partitions each, and no replica on the last broker."""
     draw = random.Random(topics)
-    rows = {(f"t{at}", part): tuple(draw.sample(BROKERS[:-1], 3)) for at in range(topics) for part in range(4)}
+    keys = [TopicPartition(f"t{number}", partition) for number in range(topics) for partition in range(4)]
+    rows = {key: tuple(draw.sample(BROKERS[:-1], 3)) for key in keys}
     return ReplicaLayout(
         {number: Broker(number, "h", 1, "abcd"[number % 4]) for number in BROKERS}, rows, dict.fromkeys(rows, 7)
     )

@@ -38,7 +38,7 @@ def test_damaged_bytes_are_read_or_refused(at: int, written: bytes, left_out: in
 
 
 def test_a_number_without_an_end_is_refused_at_once() -> None:
-    with pytest.raises(Failure, match="it ends too early"):
+    with pytest.raises(Failure, match="it is truncated"):
         otlp_metrics.metrics(push(b"\xff" * (8 << 20)))
 
 
