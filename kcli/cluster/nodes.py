@@ -51,6 +51,9 @@ def start_nodes(folders: Sequence[NodeFolder]) -> set[int]:
             ids = ", ".join(str(folder.node) for folder in waiting.values())
             progress.describe(f"{len(stopped) - len(waiting)} of {len(stopped)} nodes are up; waiting for {ids} ")
             _handle_startup_event(waiting, progress)
+        for folder in folders:
+            if folder not in stopped:
+                _wait_until_responding(folder, progress)
     except KeyboardInterrupt:
         progress.clear()
         stop_nodes([folder for folder in stopped if folder.is_alive])
@@ -80,6 +83,20 @@ def _handle_startup_event(waiting: dict[StartingServer, NodeFolder], progress: P
         _check_identity(folder)
         del waiting[starting]
         os.close(starting.ready)
+
+
+def _wait_until_responding(folder: NodeFolder, progress: ProgressLine) -> None:
+    """Wait for a node that an earlier command has started: it may have had no quorum until now. Raises Failure."""
+    deadline = time.monotonic() + servers.START_TIMEOUT_S
+    node = read_node(folder)
+    progress.describe(f"Waiting for node {folder.node} ")
+    # A node without a pid runs in another container, where its address may mean something else.
+    while (state := folder.state()).status == RUNNING and state.pid is not None and not _responds(folder, node):
+        _check_majority(folder)
+        if time.monotonic() >= deadline:
+            raise Failure(f"Node {folder.node} is running, but is not serving clients.", f"Its log: {folder.log}")
+        progress.tick()
+        time.sleep(POLL_S)
 
 
 def _check_majority(folder: NodeFolder) -> None:

@@ -346,12 +346,12 @@ def test_up_fails_as_soon_as_one_node_ends(user: User) -> None:
 
 def test_the_controllers_that_a_node_waits_for_are_named(user: User) -> None:
     user.create(brokers=3)
-    _, err, code = user("start", "1")
-    assert (err, code) == (
+    waiting = (
         "Node 1 has started and is waiting for a majority of the controllers. Not running: 0, 2 (of 0, 1, 2).\n"
-        "See: kcli cluster start 0 2\n",
-        1,
+        "See: kcli cluster start 0 2\n"
     )
+    assert user("start", "1")[1:] == (waiting, 1)
+    assert user("start", "1")[1:] == (waiting, 1), "its process runs already, but it serves no clients"
     user("start", "0", "1")
     assert [node["state"] for node in json.loads(user("status", "--output", "json")[0])["nodes"]] == [
         "running",
