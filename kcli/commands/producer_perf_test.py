@@ -355,13 +355,13 @@ def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int
     With several producers, each has its own seed for keys and lines, and all write the same letters.
     """
     seed = request.random_seed or 0
-    key_range = request.record_key_range or 0
-    random_range = key_range if request.key_distribution == RANDOM else 0
+    random_range = (request.record_key_range or 0) if request.key_distribution == RANDOM else 0
     pieces = _pieces(request)
     size = request.record_size or RECORD_BYTES
     letters: Payloads | None = None
     if not _has_payloads(request):
-        is_seeded = request.random_seed is not None or key_range or size * request.records <= FEW_BYTES
+        # Kafka's own letters are slow to draw. Its random keys depend on them; the keys of a range do not.
+        is_seeded = request.random_seed is not None or random_range or size * request.records <= FEW_BYTES
         if is_seeded and request.producers == 1 and request.record_size_max is None:
             letters = payloads.drawn_letters(size, request.records, seed, random_range)
         else:
