@@ -121,8 +121,13 @@ class ProducerRun:
             with timing(self._network.meter, "metadata wait"):
                 wait_for_topics(self._network, self._load.topics, create=True)
             crc32c(b"")  # importing it must not be measured
-            callbacks = {"failed": self._on_failed, "delivered": self._on_delivered}
-            transactions = PeriodicTransactions(self._network, self._settings, self._load.transaction_ms, **callbacks)
+            transactions = PeriodicTransactions(
+                self._network,
+                self._settings,
+                self._load.transaction_ms,
+                failed=self._on_failed,
+                delivered=self._on_delivered,
+            )
             started_ms = time.time_ns() // 1_000_000
             self._stats = RunStats(self._now(), self._load.interval_ms)
             self._last_accepted_ms = self._stats.start_ms

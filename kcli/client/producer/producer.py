@@ -33,6 +33,10 @@ BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or wh
 QUEUES_PER_BATCH = 4  # sending examines every active queue, so a burst needs more batches when there are many
 
 
+def wall_clock_ms() -> int:
+    return time.time_ns() // 1_000_000
+
+
 class Producer(Sender):
     """Writes records through a `network` that must be started.
 
@@ -46,7 +50,7 @@ class Producer(Sender):
         *,
         failed: Callable[[FailedRecords], None],
         delivered: Callable[[str, int, Batch], None] = lambda topic, partition, batch: None,
-        timestamp_ms: Callable[[], int] = lambda: time.time_ns() // 1_000_000,
+        timestamp_ms: Callable[[], int] = wall_clock_ms,
         rng: random.Random | None = None,
         identity: ProducerIdSource | None = None,
         offsets: bool = False,

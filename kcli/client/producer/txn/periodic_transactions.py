@@ -1,11 +1,13 @@
 """Sends records in consecutive transactions of a given duration, or without transactions."""
 
-from typing import Any
+from collections.abc import Callable
 
 from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.meter import timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
-from kcli.client.producer.producer import Producer
+from kcli.client.producer.producer import Producer, wall_clock_ms
+from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transactional_producer import TransactionalProducer
 from kcli.errors import Failure
 
@@ -14,15 +16,27 @@ class PeriodicTransactions:
     """Transactions of `duration_ms` each. Without a transactional.id, `producer` is a plain one."""
 
     def __init__(
-        self, network: Network, settings: ProducerSettings, duration_ms: float = FOREVER_MS, **more: Any
+        self,
+        network: Network,
+        settings: ProducerSettings,
+        duration_ms: float = FOREVER_MS,
+        *,
+        failed: Callable[[FailedRecords], None],
+        delivered: Callable[[str, int, Batch], None],
+        timestamp_ms: Callable[[], int] = wall_clock_ms,
+        offsets: bool = False,
     ) -> None:
         self._transactional: TransactionalProducer | None = None
         self._meter = network.meter
         self.producer: Producer
         if settings.transactional_id is None:
-            self.producer = Producer(network, settings, **more)
+            self.producer = Producer(
+                network, settings, failed=failed, delivered=delivered, timestamp_ms=timestamp_ms, offsets=offsets
+            )
         else:
-            self.producer = self._transactional = TransactionalProducer(network, settings, **more)
+            self.producer = self._transactional = TransactionalProducer(
+                network, settings, failed=failed, delivered=delivered, timestamp_ms=timestamp_ms, offsets=offsets
+            )
             with timing(self._meter, "txn init"):
                 self._transactional.start()
         self._duration_ms = duration_ms

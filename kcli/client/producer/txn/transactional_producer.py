@@ -17,7 +17,7 @@ from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.partition_queue import PartitionQueue
-from kcli.client.producer.producer import Producer
+from kcli.client.producer.producer import Producer, wall_clock_ms
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transaction import (
@@ -200,6 +200,8 @@ class TransactionalProducer(Producer):
         *,
         failed: Callable[[FailedRecords], None],
         delivered: Callable[[str, int, Batch], None] = lambda topic, partition, batch: None,
+        timestamp_ms: Callable[[], int] = wall_clock_ms,
+        offsets: bool = False,
     ) -> None:
         self._transactions = TransactionRequests(network, settings)
 
@@ -207,7 +209,15 @@ class TransactionalProducer(Producer):
             self._transactions.state.fail(Failure(failed_records.records[0][2]))
             failed(failed_records)
 
-        super().__init__(network, settings, identity=self._transactions, failed=on_failed, delivered=delivered)
+        super().__init__(
+            network,
+            settings,
+            identity=self._transactions,
+            failed=on_failed,
+            delivered=delivered,
+            timestamp_ms=timestamp_ms,
+            offsets=offsets,
+        )
 
     def start(self) -> None:
         """Request the producer id from the coordinator. Raises Failure."""
