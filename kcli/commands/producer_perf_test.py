@@ -360,7 +360,7 @@ def _payloads(request: ProducerPerfRequest, *, wide: bool) -> Callable[[int, int
     size = request.record_size or RECORD_BYTES
     letters: Payloads | None = None
     if not _has_payloads(request):
-        # Kafka's own letters are slow to draw. Its random keys depend on them; the keys of a range do not.
+        # Generating the same values as Kafka's tool is slow. Its random keys depend on them; sequential keys do not.
         is_seeded = request.random_seed is not None or random_range or size * request.records <= FEW_BYTES
         if is_seeded and request.producers == 1 and request.record_size_max is None:
             letters = payloads.drawn_letters(size, request.records, seed, random_range)
