@@ -8,11 +8,11 @@ of the original.
 
 import os
 import shlex
-import time
 from collections.abc import Iterator, Mapping, Sequence
 
 from kcli.client.connection import properties
 from kcli.client.model import DirectoryMeta
+from kcli.clock import wall_clock_ms
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.errors import Failure
 
@@ -155,6 +155,4 @@ def format_new_directories(settings: Mapping[str, str], node: str, node_id: int)
         )
     for path in unformatted:
         with writing(path):
-            storage.write_meta(
-                path, DirectoryMeta(formatted[0].cluster_id, node_id, new_id()), time.time_ns() // 1_000_000
-            )
+            storage.write_meta(path, DirectoryMeta(formatted[0].cluster_id, node_id, new_id()), wall_clock_ms())

@@ -4,12 +4,12 @@ Call these functions inside `LocalCluster.locked()`.
 """
 
 import os
-import time
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.connection import properties
 from kcli.client.model import DirectoryMeta, LocalNode, ScramCredential
+from kcli.clock import wall_clock_ms
 from kcli.cluster import availability, node_settings
 from kcli.cluster import nodes as local
 from kcli.cluster.atomic_files import writing
@@ -268,7 +268,7 @@ def _create_nodes(
             meta = DirectoryMeta(cluster_id, folder.node, new_id())
             with writing(folder.data):
                 os.makedirs(folder.path, mode=0o700 if secret else 0o777, exist_ok=True)
-                storage.write_directory(folder.data, meta, first_metadata, time.time_ns() // 1_000_000)
+                storage.write_directory(folder.data, meta, first_metadata, wall_clock_ms())
             folder.write_settings(own_settings, secret=secret)  # last: a folder with settings counts as a node
     except BaseException:
         cluster.delete_folders(folders)

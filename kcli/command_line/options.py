@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from kcli.clock import wall_clock_ms
 from kcli.command_line.connecting import (
     BOOTSTRAP_HELP,
     Body,
@@ -75,7 +76,6 @@ __all__ = [
     "is_short_form",
     "is_short_form_on_terminal",
     "long_name",
-    "now_ms",
     "open_admin",
     "output",
     "output_format",
@@ -206,11 +206,6 @@ def warn_of_ignored_settings(client: str, settings: Iterable[str]) -> None:
         print_message(f"Ignoring unknown {client} config '{name}'")
 
 
-def now_ms() -> int:
-    """The time in milliseconds since 1970."""
-    return time.time_ns() // 1_000_000
-
-
 def check_timestamp(
     text: str, moment: "TypedTimestamp", *, changes: bool = False, offset_option: str | None = None
 ) -> None:
@@ -229,5 +224,5 @@ def check_timestamp(
         print_message(f"Warning: {doubt.message} {doubt.advice}")
         return
     utc_offset_min = 0 if moment.has_zone else time.localtime(moment.ms / 1000).tm_gmtoff // 60
-    for line in timestamp_notes(text, moment, now_ms(), utc_offset_min):
+    for line in timestamp_notes(text, moment, wall_clock_ms(), utc_offset_min):
         print_message(line)

@@ -27,6 +27,7 @@ from typing import NamedTuple
 
 from kcli.client.connection.broker_wait import is_unknown_host
 from kcli.client.connection.properties import hide_secrets
+from kcli.clock import wall_clock_ms
 from kcli.command_line import java_exceptions as java
 from kcli.command_line import kafka_scripts
 from kcli.command_line.java_exceptions import JavaException
@@ -293,7 +294,7 @@ def _is_not_authenticated(failure: Failure) -> bool:
 
 
 def _fill(layout: str, exception: JavaException, fields: Mapping[str, str]) -> str:
-    now_s, ms = divmod(time.time_ns() // 1_000_000, 1000)
+    now_s, ms = divmod(wall_clock_ms(), 1000)
     return layout.format(
         message=exception.message,
         exception=f"{exception}\nCaused by: {exception.cause}" if exception.cause else exception,

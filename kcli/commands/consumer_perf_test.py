@@ -17,6 +17,7 @@ from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
 from kcli.client.pipeline.known_settings import GROUP_MEMBER_SETTINGS, producer_only_settings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Setup, Usage
@@ -101,7 +102,7 @@ def command(request: ConsumerPerfRequest) -> Report:
     if task.group is not None:
         guard.approve_change(connection)
     # A wrong pattern is reported before the run.
-    format_local_time(options.now_ms(), request.shared.date_format)
+    format_local_time(wall_clock_ms(), request.shared.date_format)
     options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))
     unused = sorted(GROUP_MEMBER_SETTINGS & connection.settings.keys()) if task.group is None else []
     if unused:
@@ -114,7 +115,7 @@ def command(request: ConsumerPerfRequest) -> Report:
     def print_interval(window: StatsWindow, count: int, size: int, joined_ms: int) -> None:
         if request.shared.show_detailed_stats and text:
             bar.clear()
-            now = format_local_time(options.now_ms(), request.shared.date_format)
+            now = format_local_time(wall_clock_ms(), request.shared.date_format)
             print_result(f"{now}, {render.consumed_since(size, count, window, joined_ms)}")
 
     with stop_on_signals():

@@ -7,6 +7,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options, unknown
 from kcli.command_line.options import Given
 from kcli.errors import Failure, Refused, Setup, Usage, few_of
@@ -94,7 +95,7 @@ def command(admin: Admin, request: OffsetsRequest) -> Report:
 
 
 def _get_offsets(admin: Admin, request: OffsetsRequest) -> Report:
-    position = plan.parse_time(request.time, options.now_ms())
+    position = plan.parse_time(request.time, wall_clock_ms())
     if request.topic_partitions is not None:
         is_requested = plan.rule_filter(request.topic_partitions, exclude_internal=request.exclude_internal_topics)
     else:

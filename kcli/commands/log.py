@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.errors import Failure, Usage
 from kcli.logs import partition_folder, record_lookup, render, replica_comparison
@@ -73,7 +74,7 @@ def explain(partition: str, place: str, directory: str | None) -> Report:
 def _parse_position(text: str) -> tuple[int, int | None]:
     """An offset, or a time in ms. Raises Usage."""
     if text.startswith("@"):
-        timestamp = timestamps.parse_timestamp(text[1:], options.now_ms())
+        timestamp = timestamps.parse_timestamp(text[1:], wall_clock_ms())
         if timestamp is None:
             raise Usage(f"'{text[1:]}' is not a time", f"Write it as @{timestamps.EXAMPLES}.")
         options.check_timestamp(text[1:], timestamp)

@@ -11,6 +11,7 @@ from kcli import guard
 from kcli.client.connection import Connection
 from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Usage
@@ -80,7 +81,7 @@ def command(request: SharePerfRequest) -> Report:
     connection = _connection(request)
     settings = ShareSettings.of(connection.settings, request.group)
     # A wrong pattern is reported before the run.
-    format_local_time(options.now_ms(), request.shared.date_format)
+    format_local_time(wall_clock_ms(), request.shared.date_format)
     text = options.output_format() == "text"
     if text and not request.shared.hide_header:
         print_result(render.SHARED)

@@ -1,7 +1,6 @@
 """kcli storage: format the log directories of a server, or show their state (bin/kafka-storage.sh)."""
 
 import os
-import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
@@ -9,6 +8,7 @@ import click
 
 from kcli.client.connection import properties
 from kcli.client.model import DirectoryMeta, FirstVoter, LogDir
+from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.errors import Failure
 from kcli.printing import print_message
@@ -153,7 +153,7 @@ def _format_directories(
         has_metadata_log = node.is_controller and kind != plan.DATA
         meta = DirectoryMeta(cluster_id, node.id, directory_id)
         try:
-            files.write_directory(path, meta, first if has_metadata_log else None, time.time_ns() // 1_000_000)
+            files.write_directory(path, meta, first if has_metadata_log else None, wall_clock_ms())
         except OSError as error:
             raise Failure(f"Error while writing meta.properties file {path}: {error.strerror}") from error
         text += render.formatting(kind, path, first.levels[0].release or "")

@@ -20,11 +20,12 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_settings import FetchSettings, TypedSettings
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.stop_signals import DeferredStop
+from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT, Given
 from kcli.errors import Usage, error_message
 from kcli.perf import render_verifiable as render
-from kcli.perf.verifiable import VerifiableRun, now_ms
+from kcli.perf.verifiable import VerifiableRun
 from kcli_protocol.records.batch import Record
 
 COMMIT_MS = 60_000  # default.api.timeout.ms
@@ -193,22 +194,22 @@ class _GroupRun(VerifiableRun, GroupListener):
             self._consumed += len(records)
             ranges[key] = len(records), records[0].offset, records[-1].offset
             if self._verbose:
-                time_ms = now_ms()
+                time_ms = wall_clock_ms()
                 lines += [render.record(time_ms, record.key, record.value, key, record.offset) for record in records]
-        self.add_lines(*lines, render.consumed(now_ms(), len(polled), ranges))
+        self.add_lines(*lines, render.consumed(wall_clock_ms(), len(polled), ranges))
         self._read_partitions |= ranges.keys()
         return {key: last + 1 for key, (_, _, last) in ranges.items()}
 
     # --- GroupListener
 
     def assigned(self, keys: Collection[TopicPartition]) -> None:
-        self.add_lines(render.partitions(now_ms(), "partitions_assigned", keys))
+        self.add_lines(render.partitions(wall_clock_ms(), "partitions_assigned", keys))
 
     def revoked(self, keys: Collection[TopicPartition]) -> None:
-        self.add_lines(render.partitions(now_ms(), "partitions_revoked", keys))
+        self.add_lines(render.partitions(wall_clock_ms(), "partitions_revoked", keys))
 
     def committed(self, offsets: Mapping[TopicPartition, int], error: int) -> None:
         # The member also commits the start offsets of partitions without records; Kafka's tool does not.
         reported = {key: offset for key, offset in offsets.items() if key in self._read_partitions}
         if self._commits and reported:
-            self.add_lines(render.committed(now_ms(), reported, error_message(error) if error else None))
+            self.add_lines(render.committed(wall_clock_ms(), reported, error_message(error) if error else None))

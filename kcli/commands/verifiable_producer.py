@@ -19,12 +19,12 @@ from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals, write_all
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
+from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, suggestions
 from kcli.command_line.options import INT, LONG, Given
 from kcli.errors import FAILED, SUCCESS, Failure, Refused, Usage
 from kcli.perf import render_verifiable as render
 from kcli.perf.plan import Pace
-from kcli.perf.verifiable import now_ms
 from kcli.printing import print_message
 from kcli.text.parse_timestamps import doubtful_number
 
@@ -117,7 +117,7 @@ class _ProducerRun:
         """Write until the limit, or a signal; return the exit code. Raises Failure: it cannot start."""
         code = SUCCESS
         with stop_on_signals(), Network(connection, notice=print_message) as network:
-            self._write_lines(render.event(now_ms(), "startup_complete"))
+            self._write_lines(render.event(wall_clock_ms(), "startup_complete"))
             network.start()
             start_ms = network.now_ms()
             producer = Producer(
@@ -132,9 +132,9 @@ class _ProducerRun:
                 print_message(suggestions.failure_text(failure))
                 code = FAILED
             code = self._finish(producer, network, code)
-            self._write_lines(render.event(now_ms(), "shutdown_complete"))
+            self._write_lines(render.event(wall_clock_ms(), "shutdown_complete"))
             elapsed_ms = network.now_ms() - start_ms
-            total = render.producer_total(now_ms(), self._sent, self._acknowledged, self._throughput, elapsed_ms)
+            total = render.producer_total(wall_clock_ms(), self._sent, self._acknowledged, self._throughput, elapsed_ms)
             self._write_lines(total)
         return code or (FAILED if self._acknowledged < self._sent else SUCCESS)
 
@@ -156,7 +156,7 @@ class _ProducerRun:
     def _send(self, producer: Producer, network: Network) -> None:
         pace = Pace(self._throughput)
         start_ms = network.now_ms()
-        start_time_ms = now_ms()
+        start_time_ms = wall_clock_ms()
         for number in count() if self._max_records < 0 else range(self._max_records):
             while pace.limited and number >= pace.due(elapsed := network.now_ms() - start_ms):
                 producer.poll(pace.next_ms(elapsed, number) - elapsed)
@@ -164,7 +164,7 @@ class _ProducerRun:
             timestamp_ms = self._create_ms if self._create_ms >= 0 else None
             self._send_record(producer, key, f"{self._prefix}{number}".encode(), timestamp_ms)
             if timestamp_ms is not None:  # like Kafka's tool: each record adds the elapsed time once more
-                self._create_ms += now_ms() - start_time_ms
+                self._create_ms += wall_clock_ms() - start_time_ms
             if number % POLL_INTERVAL == 0:
                 producer.poll(0)
 
@@ -178,7 +178,7 @@ class _ProducerRun:
         except Refused as refused:
             self._write_lines(
                 render.not_sent(
-                    timestamp_ms=now_ms(),
+                    timestamp_ms=wall_clock_ms(),
                     topic=self._topic,
                     key=key,
                     value=value,
@@ -193,14 +193,14 @@ class _ProducerRun:
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
         self._acknowledged += batch.count
-        time_ms = now_ms()
+        time_ms = wall_clock_ms()
         for index, record in enumerate(decoding.own_records(batch)):
             offset = batch.offset + index if batch.offset >= 0 else -1
             self._lines.append(render.sent(time_ms, record.key, record.value, TopicPartition(topic, partition), offset))
         self._write_lines()
 
     def _on_failed(self, failed: FailedRecords) -> None:
-        time_ms = now_ms()
+        time_ms = wall_clock_ms()
         for key, value, reason in failed.records:
             self._lines.append(render.not_sent(time_ms, failed.topic, key, value, failed.error, reason))
         self._write_lines()

@@ -17,11 +17,12 @@ from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.model import ConfigResource, SettingChange, TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop
+from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT
 from kcli.errors import Failure, Refused, Usage
 from kcli.perf import render_verifiable as render
-from kcli.perf.verifiable import VerifiableRun, now_ms
+from kcli.perf.verifiable import VerifiableRun
 
 POLL_MS = 5_000.0
 ACKNOWLEDGE_MS = 60_000.0
@@ -147,7 +148,9 @@ class _ShareRun(VerifiableRun):
             refused = admin.incremental_alter_configs({group: [change]})[group]
         if isinstance(refused, Refused):
             raise refused
-        self.add_lines(render.event(now_ms(), "offset_reset_strategy_set", offsetResetStrategy=self._offset_reset))
+        self.add_lines(
+            render.event(wall_clock_ms(), "offset_reset_strategy_set", offsetResetStrategy=self._offset_reset)
+        )
 
     def _read(self, connection: Connection, network: Network, stop: DeferredStop) -> None:
         """In the mode AUTO, a poll acknowledges the records of the previous one; the last ones are released."""
@@ -181,11 +184,11 @@ class _ShareRun(VerifiableRun):
         for rows in delivered:
             offsets.setdefault(rows.key, []).extend(record.offset for record in rows.records)
             if self._verbose:
-                time_ms = now_ms()
+                time_ms = wall_clock_ms()
                 for record in rows.records:
                     self.add_lines(render.record(time_ms, record.key, record.value, rows.key, record.offset))
         unique = {key: sorted(set(numbers)) for key, numbers in offsets.items()}
-        self.add_lines(render.shared(now_ms(), "records_consumed", unique))
+        self.add_lines(render.shared(wall_clock_ms(), "records_consumed", unique))
 
     def _acknowledge(self, reader: ShareReader, delivered: Sequence[DeliveredRecords]) -> None:
         """Acknowledge records by the pattern."""
@@ -205,7 +208,7 @@ class _ShareRun(VerifiableRun):
         offsets = [offset for row in ranges for offset in range(row.first, row.last + 1)]
         message = explain_error(error) if error else None
         counts = _count_by_type(ranges) if self._pattern and not error else None
-        self.add_lines(render.shared(now_ms(), "offsets_acknowledged", {key: offsets}, message, counts))
+        self.add_lines(render.shared(wall_clock_ms(), "offsets_acknowledged", {key: offsets}, message, counts))
         self._acknowledged += 0 if error else len(offsets)
         renewed = [self._renewing.pop((key, offset)) for offset in offsets if (key, offset) in self._renewing]
         self._renewed += [] if error else renewed

@@ -13,7 +13,7 @@ from kcli.client.model.moves import LogDirectory
 from kcli.client.model.offsets import LogPosition
 from kcli.client.model.quotas import CLIENT, USER, Entity
 from kcli.client.transport import parallel
-from kcli.command_line import options
+from kcli.clock import wall_clock_ms
 from kcli.doctor import processes
 from kcli.doctor.group_progress import group_progress
 from kcli.doctor.model import ClockReading, DeadLetterSetup, Snapshot
@@ -127,19 +127,19 @@ def settings(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 
 
 def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
-    before_ms = options.now_ms()
+    before_ms = wall_clock_ms()
     try:
         quorum = admin.describe_quorum()
         for _ in range(QUORUM_RETRIES):
             if all(voter.log_end_offset >= 0 for voter in quorum.voters):
                 break
             time.sleep(QUORUM_RETRY_S)  # a leader that has just been elected does not know the state of all voters yet
-            before_ms, quorum = options.now_ms(), admin.describe_quorum()
+            before_ms, quorum = wall_clock_ms(), admin.describe_quorum()
     except Failure as failure:
         if isinstance(failure, Refused) and failure.code not in NO_CONTROLLER_ERRORS:
             raise
         return lambda snapshot: snapshot._replace(has_no_controller=True)  # brokers wait for a controller, then give up
-    after_ms = options.now_ms()
+    after_ms = wall_clock_ms()
     # For itself the leader reports the present time by its own clock.
     leader_ms = next((voter.last_caught_up_timestamp_ms for voter in quorum.voters if voter.id == quorum.leader), -1)
     clock = ClockReading(quorum.leader, leader_ms, before_ms, after_ms) if leader_ms > 0 else None
@@ -151,9 +151,9 @@ def broker_clocks(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     topics = admin.describe_topics([OFFSETS_TOPIC])
     leaders = {TopicPartition(topic.name, row.id): row.leader for topic in topics for row in topic.partitions}
     partitions = [partition for partition, leader in leaders.items() if leader in snapshot.reachable]
-    before_ms = options.now_ms()
+    before_ms = wall_clock_ms()
     answers = admin.list_offsets(dict.fromkeys(partitions, MAX_TIMESTAMP)) if partitions else {}
-    after_ms = options.now_ms()
+    after_ms = wall_clock_ms()
     newest_ms: dict[int, int] = {}
     for partition, position in answers.items():
         leader = leaders[partition]
@@ -182,7 +182,7 @@ def open_transactions(admin: Admin, snapshot: Snapshot, failed: Failed) -> Updat
     described = _successful(admin.describe_transactions([row.id for row in listed]) if listed else {}, errors)
     errors = {item: error for item, error in errors.items() if error.code != ErrorCode.TRANSACTIONAL_ID_NOT_FOUND}
     failed |= errors
-    now_ms = options.now_ms()
+    now_ms = wall_clock_ms()
     # A coordinator that does not answer may know the transactions that seem to hang: aborting them would be wrong.
     candidates = () if errors else transactions.long_open_transactions(producers, now_ms, HANGING_MINUTES)
     hanging = transactions.hanging_transactions(candidates, listed, described, now_ms)

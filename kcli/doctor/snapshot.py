@@ -15,6 +15,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Address, Connection
 from kcli.client.model.groups import FailedItem
 from kcli.client.transport import parallel
+from kcli.clock import wall_clock_ms
 from kcli.cluster import default_cluster
 from kcli.command_line import unknown
 from kcli.doctor import local_faults, plan, queries, reachability
@@ -70,7 +71,7 @@ def take_snapshot(
     """Request these parts, which are named in `kcli.doctor.plan`, from a cluster."""
     connection = connection._replace(settings={**TIMEOUTS, **connection.settings})
     snapshot = Snapshot(
-        now_ms=time.time_ns() // 1_000_000,
+        now_ms=wall_clock_ms(),
         seen_ms=time.monotonic_ns() // 1_000_000,
         protocol=connection.settings.get("security.protocol", "PLAINTEXT").upper(),
         earlier=earlier,

@@ -12,6 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
 from kcli.client.model.offsets import LogPosition
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.errors import Failure, Refused
 from kcli.groups import stuck, unread_records
@@ -75,7 +76,7 @@ def lags(admin: Admin, polled: Polled, before: plan.OffsetSnapshot | None) -> tu
     for key, pieces in unread_records.read_pieces(admin, positions, failed).items():
         logs[key] = logs[key]._replace(pieces=pieces)
     failed.update(plan.wrong_timestamps(after, logs))
-    now_ms = time.time_ns() // 1_000_000
+    now_ms = wall_clock_ms()
     future = plan.future_timestamps(logs, after, now_ms)
     for key, newest in _positions(admin, future, MAX_TIMESTAMP, {}).items():
         logs[key] = logs[key]._replace(newest_ms=newest.timestamp_ms)
@@ -99,7 +100,7 @@ def stuck_partitions(
         GroupOffsets(name, len(group.members), numbers(after, name), numbers(before, name), watched_ms)
         for name, group in polled.groups.items()
     ]
-    return stuck.stuck_partitions(admin, groups, after.ends, time.time_ns() // 1_000_000)
+    return stuck.stuck_partitions(admin, groups, after.ends, wall_clock_ms())
 
 
 def _describe_groups(admin: Admin, names: Sequence[str], failed: Failed) -> dict[str, Group]:

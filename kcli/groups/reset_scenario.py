@@ -5,6 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.errors import Failure
 from kcli.groups import lookup
@@ -29,11 +30,11 @@ class ResetScenario:
         self.without_record: list[TopicPartition] = []
         self._time_ms: int | None = None
         if scenario.to_datetime is not None:
-            timestamp = plan.parse_datetime(scenario.to_datetime, options.now_ms(), informal=options.is_short_form())
+            timestamp = plan.parse_datetime(scenario.to_datetime, wall_clock_ms(), informal=options.is_short_form())
             options.check_timestamp(scenario.to_datetime, timestamp, changes=True, offset_option="--to-offset")
             self._time_ms = timestamp.ms
         elif scenario.by_duration is not None:
-            self._time_ms = max(0, options.now_ms() - plan.parse_duration(scenario.by_duration))
+            self._time_ms = max(0, wall_clock_ms() - plan.parse_duration(scenario.by_duration))
         self._plans: dict[str, plan.Plan] | None = None
 
     def read_file(self, groups: Sequence[str]) -> dict[str, plan.Plan] | None:

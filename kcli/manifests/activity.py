@@ -6,7 +6,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CONSUMER_PROTOCOL, DEAD, EMPTY, SHARE_TYPE, STREAMS_TYPE, Group, GroupMember
 from kcli.client.model.streams import StreamsGroup, StreamsMember
-from kcli.command_line.options import now_ms
+from kcli.clock import wall_clock_ms
 from kcli.errors import Refused, few_of
 from kcli.manifests.plan.access import Use
 
@@ -53,7 +53,7 @@ def producer_uses(admin: Admin, topics: Collection[str]) -> list[Use]:
     keys = [
         TopicPartition(topic.name, row.id) for topic in admin.describe_topics([*topics]) for row in topic.partitions
     ]
-    positions = admin.list_offsets(dict.fromkeys(keys, now_ms() - RECENT_MINUTES * 60_000)) if keys else {}
+    positions = admin.list_offsets(dict.fromkeys(keys, wall_clock_ms() - RECENT_MINUTES * 60_000)) if keys else {}
     written = set[str]()
     for (topic, _), position in positions.items():
         if isinstance(position, Refused):

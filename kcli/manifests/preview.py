@@ -8,7 +8,7 @@ from itertools import groupby
 from kcli.access import authorizer
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
-from kcli.command_line.options import now_ms
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure, Refused
 from kcli.manifests import activity, render, replicas
 from kcli.manifests.kinds import KINDS, config_resource, title
@@ -104,7 +104,7 @@ class _Preview:
             defaults = self._broker_retention if is_removed else {}
             if loss := costs.retention_loss(change, inherited.get(change.resource, {}), defaults):
                 losses[change.key] = loss
-        now = now_ms()
+        now = wall_clock_ms()
         ages = {key[1].name: loss.limits.ms for key, loss in losses.items()}
         counts = self._count({topic: max(now - age, 0) for topic, age in ages.items() if age is not None})
         return {key: costs.of_retention(loss, counts.get(key[1].name)) for key, loss in losses.items()}

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 import orjson
 
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure, Setup
 from kcli.files import documents
 from kcli.monitor import alert_rules
@@ -89,7 +90,7 @@ class Alerting:
             conditions = alert_rules.find_conditions(self.settings.rules, state)
         is_quiet = alert_rules.is_quiet_time(self.settings.quiet, time.strftime("%H:%M"))
         self.active, news = alert_rules.update_alerts(
-            self.active, conditions, time.time_ns() // 1_000_000, self.settings.lasting_s, is_quiet=is_quiet
+            self.active, conditions, wall_clock_ms(), self.settings.lasting_s, is_quiet=is_quiet
         )
         for delivery in self.deliveries:
             delivery.add(news)

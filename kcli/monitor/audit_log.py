@@ -1,11 +1,11 @@
 """The audit log: who has run which command from the page, and how it ended. One line of JSON for each event."""
 
 import os
-import time
 from typing import Any, NamedTuple
 
 import orjson
 
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 from kcli.text.format_timestamps import format_utc
 
@@ -32,7 +32,7 @@ class AuditLog:
 
     def add(self, command: AuditedCommand, event: str, **details: object) -> None:
         """Write a line to disk. Raises Failure."""
-        now = format_utc(time.time_ns() // 1_000_000)
+        now = format_utc(wall_clock_ms())
         line = orjson.dumps({"time": now, "event": event, **command._asdict(), **details})
         try:
             os.makedirs(os.path.dirname(self.path), exist_ok=True)

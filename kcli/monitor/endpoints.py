@@ -1,12 +1,12 @@
 """The endpoints of one cluster that answer from its last poll: JSON for the page, and metrics for Prometheus."""
 
-import time
 from collections.abc import Iterable, Sequence
 
 from starlette.datastructures import QueryParams
 from starlette.responses import PlainTextResponse, Response
 
 from kcli.client.model.groups import GroupLag
+from kcli.clock import wall_clock_ms
 from kcli.doctor.model import Snapshot
 from kcli.monitor import exporter, health_summary, json_output
 from kcli.monitor.audit_log import AuditLog
@@ -142,7 +142,7 @@ class Endpoints:
         kind = query.get("kind", "")
         name = query.get("name", "")
         series = [Series(kind, name, measure) for measure in query.getlist("measure")]
-        now_ms = time.time_ns() // 1_000_000
+        now_ms = wall_clock_ms()
         history = self.poll_loop.history
         times, values = history.values(series, now_ms - span_ms, now_ms) if history else ([], [[]] * len(series))
         return {"times": times, "series": values, "from": now_ms - span_ms, "to": now_ms}

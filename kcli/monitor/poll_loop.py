@@ -9,6 +9,7 @@ from queue import SimpleQueue
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
+from kcli.clock import wall_clock_ms
 from kcli.errors import ClusterChanged, Failure
 from kcli.monitor import rates, samples
 from kcli.monitor.alerting import Alerting
@@ -197,7 +198,7 @@ class PollLoop:
         self._previous = self.history = None
         self.resets = Resets()
         self._cluster_changed = f"{change.message} The monitor starts over."
-        self.status = PollStatus(error=Failure(self._cluster_changed), failing_since=time.time_ns() // 1_000_000)
+        self.status = PollStatus(error=Failure(self._cluster_changed), failing_since=wall_clock_ms())
         return True
 
     def _poll(self) -> None:
@@ -210,7 +211,7 @@ class PollLoop:
         except Failure as failure:
             if self.status.error is None:
                 self.doctor_loop.run_soon()
-            failing_since = self.status.failing_since or time.time_ns() // 1_000_000
+            failing_since = self.status.failing_since or wall_clock_ms()
             self.status = self.status._replace(error=failure, failing_since=failing_since)
             return
         history_error = None

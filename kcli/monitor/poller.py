@@ -12,6 +12,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Quorum, Reassignment, Setting, Topic, TopicPartition
 from kcli.client.model.groups import FailedItem, Group
 from kcli.client.model.moves import LogDirectory
+from kcli.clock import wall_clock_ms
 from kcli.errors import Refused, Unreachable
 from kcli.groups import unread_records
 from kcli.groups.plan import groups as groups_plan
@@ -71,7 +72,7 @@ class Poller:
         moves = _moves(admin)
         disks, sizes, copied = _disks(admin, [broker.id for broker in live_brokers], topics, moves or (), failed)
         return Poll(
-            at_ms=time.time_ns() // 1_000_000,
+            at_ms=wall_clock_ms(),
             clock_ms=clock_ms,
             took_ms=_clock_ms() - started_ms,
             cluster=cluster,

@@ -5,7 +5,6 @@ its key, value, headers, timestamp and offset, and passed to a function, as a co
 `count_only` records are counted in the fetched batches instead.
 """
 
-import time
 from collections.abc import Callable
 from math import inf
 from typing import NamedTuple
@@ -21,6 +20,7 @@ from kcli.client.pipeline.encoding import OpenBatch
 from kcli.client.pipeline.meter import CLIENT, Measurements
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 from kcli.perf.model import Latencies, StatsWindow
 from kcli_protocol.records import fast_reader
@@ -103,7 +103,7 @@ class ConsumerRun:
         with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
             self._network.start()
             self._load_libraries()
-            started_ms = time.time_ns() // 1_000_000
+            started_ms = wall_clock_ms()
             self._start_ms = self._window_start_ms = self._network.now_ms()
             self._reported = (0, 0)
             try:

@@ -6,6 +6,7 @@ from typing import NamedTuple
 import click
 
 from kcli.client.connection import Connection
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import INT, LONG, Decorator, Given, together
 from kcli.errors import Usage
@@ -158,7 +159,7 @@ def with_buffer_size(settings: Mapping[str, str], size: int | None) -> dict[str,
 
 def start_and_end(elapsed_ms: float, date_format: str) -> str:
     """The start and the end of something that has just ended."""
-    end_ms = options.now_ms()
+    end_ms = wall_clock_ms()
     return f"{format_local_time(end_ms - elapsed_ms, date_format)}, {format_local_time(end_ms, date_format)}"
 
 

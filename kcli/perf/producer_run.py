@@ -4,7 +4,6 @@ The latency of a record is the time from passing it to the producer until its ba
 At a fixed rate it is also measured from the time at which the record was due, which shows a run that cannot keep up.
 """
 
-import time
 from collections.abc import Callable, Sequence
 from math import inf
 from typing import NamedTuple
@@ -19,6 +18,7 @@ from kcli.client.producer.partition_queue import ABANDONED
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
+from kcli.clock import wall_clock_ms
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import Failure, Refused, error_message, exception_class
 from kcli.perf.model import Latencies, RunStats, SentRecords, StatsWindow
@@ -128,7 +128,7 @@ class ProducerRun:
                 failed=self._on_failed,
                 delivered=self._on_delivered,
             )
-            started_ms = time.time_ns() // 1_000_000
+            started_ms = wall_clock_ms()
             self._stats = RunStats(self._now(), self._load.interval_ms)
             self._last_accepted_ms = self._stats.start_ms
             try:

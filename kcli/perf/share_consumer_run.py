@@ -16,6 +16,7 @@ from kcli.client.consumer.shares.share_settings import ShareSettings
 from kcli.client.pipeline.meter import CLIENT, Measurements
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import CHECK_MS
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 from kcli.perf.model import Latencies, StatsWindow
 
@@ -93,7 +94,7 @@ class ShareConsumerRun:
     def run(self) -> ShareConsumersResult:
         """Run it; errors that end it early are in the result."""
         stopped: BaseException | None = None
-        started_ms, start_s = time.time_ns() // 1_000_000, time.monotonic()
+        started_ms, start_s = wall_clock_ms(), time.monotonic()
         threads = [
             threading.Thread(target=self._run_consumer, args=(index,), daemon=True)
             for index in range(self._task.consumers)

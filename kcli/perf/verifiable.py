@@ -1,6 +1,5 @@
 """What the verifiable consumers share: printing events as fast as they are read, and leaving the group at the end."""
 
-import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 
@@ -8,6 +7,7 @@ from kcli.client.connection import Connection
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, CLOSED, NonblockingOutput, write_rest
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
+from kcli.clock import wall_clock_ms
 from kcli.command_line import suggestions
 from kcli.errors import FAILED, SUCCESS, Failure
 from kcli.perf import render_verifiable as render
@@ -29,7 +29,7 @@ class VerifiableRun(ABC):
         code = SUCCESS
         with stop_on_signals(), Network(connection, notice=print_message) as network:
             self._now_ms = network.now_ms
-            self.add_lines(render.event(now_ms(), "startup_complete"))
+            self.add_lines(render.event(wall_clock_ms(), "startup_complete"))
             self.finish()
             try:
                 network.start()
@@ -39,7 +39,7 @@ class VerifiableRun(ABC):
                 code = stopped.exit_code
             except Failure as failure:  # no broker can be reached, or it rejects this client
                 code = _report_failure(failure)
-                self.add_lines(render.event(now_ms(), "shutdown_complete"))
+                self.add_lines(render.event(wall_clock_ms(), "shutdown_complete"))
             self._report_shutdown_request()
             self.finish()
         return code
@@ -60,7 +60,7 @@ class VerifiableRun(ABC):
             self._leave()
         except Failure as failure:
             code = code or _report_failure(failure)
-        self.add_lines(render.event(now_ms(), "shutdown_complete"))
+        self.add_lines(render.event(wall_clock_ms(), "shutdown_complete"))
         return code
 
     @abstractmethod
@@ -74,7 +74,7 @@ class VerifiableRun(ABC):
     def _report_shutdown_request(self) -> None:
         if not self._shutdown_requested:
             self._shutdown_requested = True
-            self.add_lines(render.event(now_ms(), "shutdown_requested"))
+            self.add_lines(render.event(wall_clock_ms(), "shutdown_requested"))
 
     def add_lines(self, *lines: bytes) -> None:
         self._pending += b"".join(lines)
@@ -101,7 +101,3 @@ class VerifiableRun(ABC):
 def _report_failure(failure: Failure) -> int:
     print_message(suggestions.failure_text(failure))
     return FAILED
-
-
-def now_ms() -> int:
-    return time.time_ns() // 1_000_000

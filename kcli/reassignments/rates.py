@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition
-from kcli.command_line import options
+from kcli.clock import wall_clock_ms
 from kcli.reassignments import queries
 from kcli.reassignments.plan.rates import (
     MIN_SAMPLED_BYTES,
@@ -68,14 +68,14 @@ def current_write_rates(admin: Admin, leaders: Mapping[TopicPartition, int | Non
 def _later_samples(
     admin: Admin, leaders: Mapping[TopicPartition, int], sampled_ms: int
 ) -> dict[TopicPartition, LogSample]:
-    time.sleep(max(0, sampled_ms + SAMPLE_MS - options.now_ms()) / 1000)
+    time.sleep(max(0, sampled_ms + SAMPLE_MS - wall_clock_ms()) / 1000)
     return _samples(admin, leaders)
 
 
 def _histories(admin: Admin, leaders: Mapping[TopicPartition, int], window_ms: int) -> dict[TopicPartition, LogHistory]:
     compacted, tiered = _compacted_and_tiered(admin, {topic for topic, _ in leaders})
     starts = _positions(admin, {key: EARLIEST_LOCAL if key.topic in tiered else EARLIEST for key in leaders})
-    window_starts = _positions(admin, dict.fromkeys(starts, max(0, options.now_ms() - window_ms)))
+    window_starts = _positions(admin, dict.fromkeys(starts, max(0, wall_clock_ms() - window_ms)))
     return {
         key: LogHistory(sample, starts[key].offset, window_starts[key], key.topic in compacted)
         for key, sample in _samples(admin, {key: leaders[key] for key in window_starts}).items()
@@ -102,7 +102,7 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
     samples = {}
     for broker in sorted({leaders[key] for key in ends}):
         directories = queries.describe_log_dirs(admin, [broker])[broker]
-        now_ms = options.now_ms()
+        now_ms = wall_clock_ms()
         for stored in (stored for directory in directories or () for stored in directory.replicas):
             key = stored.key
             if key in ends and leaders[key] == broker and not stored.future:

@@ -12,7 +12,6 @@ created again, reading continues at the first offset that may have another recor
 Source: KIP-98 (read_committed), KIP-320 (leader epochs), KIP-516.
 """
 
-import time
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
@@ -31,6 +30,7 @@ from kcli.client.pipeline.decoding import FetchedBatch, OldMessageFormat, last_h
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA, Topic
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure, Refused, error_message
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -208,7 +208,7 @@ class Fetcher:
         """The next timestamp to look up for a start at BY_DURATION."""
         if self._partitions[key].end_before_lookup is None:
             return LATEST
-        return max(0, time.time_ns() // 1_000_000 - self._settings.reset_duration_ms)
+        return max(0, wall_clock_ms() - self._settings.reset_duration_ms)
 
     # --- reading
 

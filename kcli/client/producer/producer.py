@@ -5,7 +5,6 @@ The callbacks `delivered` and `failed` report the result of each batch.
 """
 
 import random
-import time
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -23,6 +22,7 @@ from kcli.client.producer.partition_queue import PartitionQueue
 from kcli.client.producer.partitioner import RoundRobinPartitioner, StickyPartitioner, partitions_by_key
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.client.producer.sender import FailedRecords, Sender
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE
@@ -31,10 +31,6 @@ FULL = 7 / 8
 PATIENCE = 1 / 4  # of the delivery time-out: how long records may stay in the buffer while throttled
 BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or when there are enough of them
 QUEUES_PER_BATCH = 4  # sending examines every active queue, so a burst needs more batches when there are many
-
-
-def wall_clock_ms() -> int:
-    return time.time_ns() // 1_000_000
 
 
 class Producer(Sender):

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kcli.changes.resources import if_allowed
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting
-from kcli.command_line.options import now_ms
+from kcli.clock import wall_clock_ms
 from kcli.commands.configs import plan, render
 from kcli.commands.configs.resources import Configs, Values
 from kcli.errors import Refused
@@ -92,7 +92,7 @@ def _effects(
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """The sentences about topics with these configs before and after, and those that may lose records at once."""
     shorter = {topic: retention.shorter_limits(*sides) for topic, sides in changes.items()}
-    oldest_ms = {topic: now_ms() - limits.ms for topic, limits in shorter.items() if limits.ms is not None}
+    oldest_ms = {topic: wall_clock_ms() - limits.ms for topic, limits in shorter.items() if limits.ms is not None}
     expired = usage.count_records(admin, oldest_ms) if oldest_ms else {}
     compacted = [topic for topic, sides in changes.items() if retention.starts_compaction(*sides)]
     counts = usage.count_records(admin, dict.fromkeys(compacted, LATEST)) if compacted else {}

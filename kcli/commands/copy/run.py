@@ -9,6 +9,7 @@ from kcli import guard
 from kcli.client.consumer.truncation import LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
+from kcli.clock import wall_clock_ms
 from kcli.command_line import confirmation, options, suggestions
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import journal, plan, render, topics
@@ -210,7 +211,7 @@ class CopyRun:
     ) -> CopyPlan:
         request = self._request
         source = self._source
-        now_ms = options.now_ms()
+        now_ms = wall_clock_ms()
         expires = False
         new_topics = [creation.topic for creation in creations.values()]
         counts = {topic.name: topic.partitions or 0 for topic in new_topics}

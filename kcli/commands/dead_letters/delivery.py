@@ -11,7 +11,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.encoding import Batch, BatchList
 from kcli.client.producer.batch_producer import RefusedRecords
 from kcli.client.producer.partition_queue import TOO_LARGE
-from kcli.command_line import options
+from kcli.clock import wall_clock_ms
 from kcli.commands.dead_letters import plan, render
 from kcli.commands.dead_letters.journal import PendingWrite, ReplayJournal
 from kcli.commands.dead_letters.plan import Position
@@ -123,7 +123,7 @@ def _after_refusal(queue: Sequence[Outgoing], refusal: RefusedRecords, result: R
 
 def _batches(records: Sequence[Outgoing]) -> list[Batch]:
     batches = BatchList()
-    now_ms = options.now_ms()
+    now_ms = wall_clock_ms()
     for outgoing in records:
         batches.add_record(outgoing.record._replace(timestamp=now_ms), outgoing.codec)
     return batches.close()

@@ -5,6 +5,7 @@ from contextlib import suppress
 import click
 
 from kcli.client.connection import Connection
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import LONG, Given
 from kcli.commands.groups import tools
@@ -74,6 +75,6 @@ def _target(text: str) -> str:
     with suppress(ValueError):
         parse_duration_ms(text)
         text = f"-{text}"
-    if parse_timestamp(text, options.now_ms()) is None:
+    if parse_timestamp(text, wall_clock_ms()) is None:
         raise Usage(f"{text} is not a time", f"--to takes {CHOICES}.")
     return f"--to-datetime={text}"

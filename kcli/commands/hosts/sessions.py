@@ -10,7 +10,8 @@ from typing import Any
 
 import click
 
-from kcli.command_line import options, protection
+from kcli.clock import wall_clock_ms
+from kcli.command_line import protection
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.model import Host, HostsCluster, HostState
 from kcli.commands.hosts.plan.changes import relevant_files
@@ -42,7 +43,7 @@ class Sessions:
     def state(self, host: Host) -> HostState:
         """Ask a host for its state. Raises Failure if it does not answer."""
         cluster = self.cluster
-        sent_ms = options.now_ms()
+        sent_ms = wall_clock_ms()
         response = self.on(host).request(
             "describe",
             home=cluster.directory,
@@ -53,7 +54,7 @@ class Sessions:
             names=[other.address for other in cluster.hosts if other is not host],
             user=cluster.user,
         )
-        return parse_host_state(response, sent_ms, options.now_ms())
+        return parse_host_state(response, sent_ms, wall_clock_ms())
 
     def states(self, hosts: Sequence[Host]) -> tuple[dict[str, HostState], dict[str, Failure]]:
         """The state of each host that answers, and why the others do not."""

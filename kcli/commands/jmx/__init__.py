@@ -12,6 +12,7 @@ from kcli.client.admin import metrics_listener
 from kcli.client.admin.metrics_listener import Beans, NoMetrics
 from kcli.client.connection import Connection
 from kcli.client.model import ConfigResource
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import LONG, Given
 from kcli.commands.jmx import render
@@ -112,7 +113,7 @@ def command(
         print_result(render.header(keys), nl=False)
     once = one_time == "true" or reporting_interval < 0
     while True:
-        now_ms = options.now_ms()
+        now_ms = wall_clock_ms()
         time_text = str(now_ms) if date_format is None else format_local_time(now_ms, date_format)
         print_result(render.row(time_text, {key: values.get(key, "") for key in keys}, report_format), nl=False)
         if once:

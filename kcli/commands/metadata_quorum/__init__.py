@@ -1,7 +1,6 @@
 """kcli metadata-quorum: describe and change the quorum of controllers (bin/kafka-metadata-quorum.sh)."""
 
 import os
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -9,6 +8,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
+from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, suggestions
 from kcli.commands.metadata_quorum import plan, render
 from kcli.errors import Failure, Refused
@@ -49,7 +49,7 @@ def describe(admin: Admin, controllers: bool, status: bool, replication: bool, h
         return Report(render.status(quorum, cluster.id, *lag), render.status_data(quorum, cluster.id, *lag))
     ages = None
     if human_readable:
-        now_ms = time.time_ns() // 1_000_000
+        now_ms = wall_clock_ms()
         ages = [
             (
                 plan.age_ms(member.last_fetch_timestamp_ms, now_ms, "last fetch"),

@@ -16,6 +16,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.replicas import BatchDifference, BatchSummary, ReplicaBatches, ReplicaData
 from kcli.client.pipeline import decoding
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.options import Given
 from kcli.commands.replica_verification import plan, render
@@ -225,6 +226,6 @@ def _batches(broker: int, data: ReplicaData) -> ReplicaBatches:
 
 def _print_line(line: str) -> None:
     """Print a line with the time, as Kafka does."""
-    now_ms = options.now_ms()
+    now_ms = wall_clock_ms()
     timestamp = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now_ms / 1000))
     print_message(f"{timestamp},{now_ms % 1000:03}: {line}", on_stdout=True)

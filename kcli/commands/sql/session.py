@@ -8,7 +8,8 @@ import duckdb
 
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
-from kcli.command_line import options, unknown
+from kcli.clock import wall_clock_ms
+from kcli.command_line import unknown
 from kcli.commands.sql import database, json_order, plan, results, statements
 from kcli.commands.sql.cluster_tables import TABLES
 from kcli.commands.sql.database import Database
@@ -60,7 +61,7 @@ class Session:
             kinds = {parsed.type for parsed in self._database.extract_statements(statement)}
             if read_only and kinds != {duckdb.StatementType.SELECT}:
                 raise Failure("Only queries are allowed here: SELECT, DESCRIBE and SUMMARIZE.")
-            database.set_clock(self._database, options.now_ms())
+            database.set_clock(self._database, wall_clock_ms())
             needs = plan.analyse(statement, topics, partial(database.evaluate, self._database))
             is_complete = self._read_cluster_tables(needs.cluster_tables)
             try:

@@ -5,6 +5,7 @@ from collections.abc import Collection
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.commands.streams_application_reset import plan
 from kcli.errors import Failure, Refused, few_of
@@ -23,11 +24,11 @@ def new_offsets(
     if scenario.to_latest:
         return list_offsets(admin, partitions, LATEST)
     if scenario.to_datetime is not None:
-        timestamp = resets.parse_datetime(scenario.to_datetime, options.now_ms(), informal=options.is_short_form())
+        timestamp = resets.parse_datetime(scenario.to_datetime, wall_clock_ms(), informal=options.is_short_form())
         options.check_timestamp(scenario.to_datetime, timestamp, changes=True, offset_option="--to-offset")
         return _at_time(admin, partitions, timestamp.ms)
     if scenario.by_duration is not None:
-        return _at_time(admin, partitions, options.now_ms() - resets.parse_duration(scenario.by_duration))
+        return _at_time(admin, partitions, wall_clock_ms() - resets.parse_duration(scenario.by_duration))
     starts = list_offsets(admin, partitions, EARLIEST)
     ends = list_offsets(admin, partitions, LATEST)
     if scenario.to_offset is not None:

@@ -17,6 +17,7 @@ from kcli.client.model import (
     TopicDescription,
     TopicPartition,
 )
+from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
@@ -275,7 +276,7 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
         leaders = {TopicPartition(topic.topic.name, row.id): row.leader for topic, rows in shown for row in rows}
         sizes, unknown_sizes = query_sizes(admin, leaders)
         size_data = {key: size_cells.partition_data(size) for key, size in sizes.items()}
-        printed += f"\n{size_cells.size_table(sizes, options.now_ms())}"
+        printed += f"\n{size_cells.size_table(sizes, wall_clock_ms())}"
         failures += unknown_sizes
     data = [render.data(topic, rows, size_data) for topic, rows in shown]
     document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}

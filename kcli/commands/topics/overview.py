@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Topic, TopicListing, TopicPartition
-from kcli.command_line import options
+from kcli.clock import wall_clock_ms
 from kcli.commands.topics import size_cells, views
 from kcli.commands.topics.sizes import query_sizes
 from kcli.errors import Refused
@@ -30,7 +30,7 @@ def topic_list(
         lines = views.no_topic(expression, (row.name for row in admin.list_topics()))
     else:
         compacted = _compacted_topics(admin, shown) if with_sizes and is_on_terminal() else ()
-        lines = views.topic_table(shown, sizes, compacted, options.now_ms())
+        lines = views.topic_table(shown, sizes, compacted, wall_clock_ms())
     lines += views.internal_summary([topic.partitions for topic in hidden])
     data = [_listing_data(topic, sizes or {}) for topic in shown] if with_sizes else listing_data(listed)
     return Report(_text(lines), {"topics": data}, failures, alarms=views.ALARMS)
@@ -48,7 +48,7 @@ def description_text(
     selected = sorted(selected, key=lambda row: row[0].topic.name)
     hidden = [row for row in selected if hides_internal and views.is_internal_topic(row[0].topic)]
     shown = [row for row in selected if row not in hidden]
-    now_ms = options.now_ms()
+    now_ms = wall_clock_ms()
     if not selected and conditions:
         sections = [views.no_partition(conditions)]
     elif not shown and not conditions:

@@ -10,6 +10,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.transactions import ActiveProducer, Transaction, TransactionListing
+from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, dry_runs, options, unknown
 from kcli.commands.transactions import render
 from kcli.errors import Failure, Refused
@@ -85,7 +86,7 @@ def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
                     "could not be found"
                 )
             raise transaction
-    now_ms = options.now_ms()
+    now_ms = wall_clock_ms()
     return Report(render.description(transaction, now_ms), render.description_data(transaction, now_ms))
 
 
@@ -178,7 +179,7 @@ def find_hanging(
     answers = admin.describe_producers(_partitions(admin, broker_id, topic, partition), broker_id)
     failed: Failed = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
     producers = {key: answer for key, answer in answers.items() if not isinstance(answer, Refused)}
-    now_ms = options.now_ms()
+    now_ms = wall_clock_ms()
     candidates = plan.long_open_transactions(producers, now_ms, max_transaction_timeout)
     missing: Failed = {}
     producer_ids = sorted({producer.producer_id for _, producer in candidates})

@@ -2,6 +2,7 @@
 
 import click
 
+from kcli.clock import wall_clock_ms
 from kcli.command_line import cluster_names, confirmation, options
 from kcli.errors import Setup
 from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
@@ -89,7 +90,7 @@ def parse_time(text: str, *, changes: bool = False, offset_option: str | None = 
     offset_option  the option of the command that takes an offset instead
     start          the start of the range as it was typed, if this is its end
     """
-    now_ms = options.now_ms()
+    now_ms = wall_clock_ms()
     start_time = timestamps.parse_timestamp(start, now_ms) if start else None
     moment = timestamps.parse_end(text, now_ms, start_time.ms if start_time else 0)
     if moment is None:

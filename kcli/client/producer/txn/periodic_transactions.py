@@ -6,9 +6,10 @@ from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.meter import timing
 from kcli.client.pipeline.network import FOREVER_MS, Network
-from kcli.client.producer.producer import Producer, wall_clock_ms
+from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transactional_producer import TransactionalProducer
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 
 

@@ -17,7 +17,7 @@ from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import Network
 from kcli.client.producer.partition_queue import PartitionQueue
-from kcli.client.producer.producer import Producer, wall_clock_ms
+from kcli.client.producer.producer import Producer
 from kcli.client.producer.producer_id import ProducerIdSource
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.transaction import (
@@ -29,6 +29,7 @@ from kcli.client.producer.txn.transaction import (
     Request,
     Transaction,
 )
+from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.add_partitions_to_txn import (

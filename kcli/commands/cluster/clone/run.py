@@ -17,10 +17,11 @@ from kcli.client.connection import Connection, properties, target
 from kcli.client.consumer.truncation import LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import stop_on_signals
+from kcli.clock import wall_clock_ms
 from kcli.cluster import nodes
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.offline.stopped_cluster import StoppedCluster, TopicDefinition, open_stopped_cluster
-from kcli.command_line import connecting, options
+from kcli.command_line import connecting
 from kcli.command_line.jopt_simple import CONTEXT
 from kcli.commands.cluster.clone import plan, render, source_cluster, state
 from kcli.commands.cluster.clone.batch_copier import BatchCopier
@@ -214,7 +215,7 @@ class _Run:
             local.truncate(key, offset)
         if discarded := [render.from_offset(*item) for item in comparison.local_records.items()]:
             print_message(f"Deleted the local records of {few_of(discarded)}.")
-        local.skip_producer_ids(plan.first_producer_id(options.now_ms()))
+        local.skip_producer_ids(plan.first_producer_id(wall_clock_ms()))
         min_epochs = {part.key: clone.topics[part.topic].first_local_epoch for part in ranges}
         for folder in self._cluster.folders():
             folder.protect()  # the source may guard its records better than this machine guards a folder
