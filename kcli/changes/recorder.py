@@ -29,7 +29,8 @@ class Recorder(Generic[Key, Value]):
         self.entry: str | None = None
 
     def write_intention(self, former: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
-        resources, journal = self._resources, self._resources.journal
+        resources = self._resources
+        journal = self._resources.journal
         if journal is None or self._action is None or not isinstance(resources, ClusterResources):
             return
         cluster_id = resources.admin.cluster_id()

@@ -16,7 +16,8 @@ from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.security_settings import PLAIN
 
 CONTROL_DIRECTORY = os.path.join(sys.prefix, "control")
-DEFAULT_LISTENERS, DEFAULT_LOG_DIR = "PLAINTEXT://:9092", "/tmp/kafka-logs"
+DEFAULT_LISTENERS = "PLAINTEXT://:9092"
+DEFAULT_LOG_DIR = "/tmp/kafka-logs"
 PROTOCOL_MAP = "listener.security.protocol.map"
 LOG_NOTE = "This node logs to the standard output of its container: see docker logs.\n"
 

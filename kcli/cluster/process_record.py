@@ -13,7 +13,10 @@ from kcli.cluster import processes
 from kcli.cluster.atomic_files import reading, write_atomically
 from kcli.cluster.processes import Process
 
-FOLDER, PID_NAMESPACE, LOG_START, STOP_REQUESTED = "folder", "among", "log", "told to stop"
+FOLDER = "folder"
+PID_NAMESPACE = "among"
+LOG_START = "log"
+STOP_REQUESTED = "told to stop"
 
 
 class ProcessRecord(NamedTuple):

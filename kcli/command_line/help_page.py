@@ -137,7 +137,8 @@ def _example(line: str) -> Example:
 
 
 def _options(ctx: click.Context) -> Iterator[OptionHelp]:
-    by_spelling, main = options_by_spelling(ctx), main_option(ctx)
+    by_spelling = options_by_spelling(ctx)
+    main = main_option(ctx)
     for option in dict.fromkeys(by_spelling.values()):
         spellings = [spelling for spelling, other in by_spelling.items() if other is option]
         spellings.sort(key=lambda spelling: spelling.startswith("--"))

@@ -15,7 +15,8 @@ from kcli.client.connection import Connection
 from kcli.command_line.jopt_simple import WAIT
 from kcli.command_line.kafka_scripts import is_script_call
 
-API_TIMEOUT, MAX_BLOCK = "default.api.timeout.ms", "max.block.ms"
+API_TIMEOUT = "default.api.timeout.ms"
+MAX_BLOCK = "max.block.ms"
 
 
 class Timeout(NamedTuple):

@@ -134,7 +134,8 @@ def quorum(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
             if all(voter.log_end_offset >= 0 for voter in quorum.voters):
                 break
             time.sleep(QUORUM_RETRY_S)  # a leader that has just been elected does not know the state of all voters yet
-            before_ms, quorum = wall_clock_ms(), admin.describe_quorum()
+            before_ms = wall_clock_ms()
+            quorum = admin.describe_quorum()
     except Failure as failure:
         if isinstance(failure, Refused) and failure.code not in NO_CONTROLLER_ERRORS:
             raise

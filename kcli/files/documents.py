@@ -65,7 +65,8 @@ def parse(
     try:
         value = _value(text)
     except ValueError as error:
-        message, advice = f"{named} is not JSON: {error}", _advice(error, named)
+        message = f"{named} is not JSON: {error}"
+        advice = _advice(error, named)
         raise (
             Setup(empty, f"{message}\n{advice}" if advice else message) if empty else Setup(message, advice)
         ) from error

@@ -79,7 +79,8 @@ def read_yaml(text: str) -> Any:
         value = yaml.load(text, _Loader)
         _check_size(value)
     except yaml.YAMLError as error:
-        mark, problem = getattr(error, "problem_mark", None), getattr(error, "problem", None)
+        mark = getattr(error, "problem_mark", None)
+        problem = getattr(error, "problem", None)
         raise InvalidYaml(f"this is not YAML: {problem or error}", mark.line + 1 if mark else None) from error
     except RecursionError as error:
         raise InvalidYaml("it is nested too deeply") from error

@@ -25,7 +25,8 @@ def read_state(admin: Admin, named: Collection[Resource], scope: Scope | None = 
 
 def read_state_and_omissions(admin: Admin, named: Collection[Resource], scope: Scope) -> tuple[State, list[str]]:
     """The same as `read_state`, and a line for each thing that the cluster has and a manifest cannot say."""
-    state, omitted = dict[Resource, Values](), list[str]()
+    state = dict[Resource, Values]()
+    omitted = list[str]()
     for section, kind in KINDS.items():
         names = [resource.name for resource in named if resource.section == section]
         if not (names or kind.is_covered(scope)):

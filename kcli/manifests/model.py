@@ -8,9 +8,16 @@ from collections.abc import Callable, Collection, Mapping
 from enum import IntEnum
 from typing import NamedTuple
 
-TOPICS, ACLS, USERS, QUOTAS = "topics", "acls", "users", "quotas"
-GROUPS, BROKERS, FEATURES = "groups", "brokers", "features"
-ID, PARTITIONS, REPLICAS = "id", "partitions", "replicas"
+TOPICS = "topics"
+ACLS = "acls"
+USERS = "users"
+QUOTAS = "quotas"
+GROUPS = "groups"
+BROKERS = "brokers"
+FEATURES = "features"
+ID = "id"
+PARTITIONS = "partitions"
+REPLICAS = "replicas"
 GRANTED = "granted"
 # Stands for the id of a topic that is yet to be created, and for iterations that a file does not name.
 UNSPECIFIED = ""

@@ -149,7 +149,8 @@ class _Routes:
         endpoints = self._cluster(request)
         released = self._released[endpoints]
         if request.method == "POST" and (change := change_endpoints(endpoints).get(name)):
-            editor, body = self._access.editor(request), await _body(request)
+            editor = self._access.editor(request)
+            body = await _body(request)
             # Like the type of a form, the key's header cannot be sent from another origin.
             if not body and KEY_HEADER in request.headers and name in released.change_endpoints():
                 return _json(await run_in_threadpool(released.change_endpoints()[name], request.query_params, editor))

@@ -30,7 +30,8 @@ from kcli.monitor.forms.command import SECRET_FILE, FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
 
 MAX_OUTPUT = 256 * 1024  # bytes; only the last ones are kept
-LINES, COLUMNS = 50, 100
+LINES = 50
+COLUMNS = 100
 ESCAPE_SEQUENCE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 QUESTION = re.compile(r"([^\n]*) \[[yY]/[nN]\]: \Z")
 ANSWERED_QUESTION = re.compile(r"^[^\n]* \[[yY]/[nN]\]: [yn]\n", re.MULTILINE)
@@ -63,9 +64,11 @@ class CommandProcess:
 
     def __init__(self, command: FormCommand, cluster: MonitoredCluster, receipts: IO[bytes]) -> None:
         self.was_declined = False
-        self._output, self._answered_output = b"", b""
+        self._output = b""
+        self._answered_output = b""
         self._last_output_s = time.monotonic()
-        self._lock, self._is_closed = threading.Lock(), False
+        self._lock = threading.Lock()
+        self._is_closed = False
         try:
             self._start(command, cluster, receipts.fileno())
         except OSError as error:
@@ -113,7 +116,8 @@ class CommandProcess:
         """Answer the question, if there is one. Each is answered once, even if the user clicks twice."""
         with self._lock:
             if self.screen[1] is not None:
-                self._answered_output, self.was_declined = self._output, not yes
+                self._answered_output = self._output
+                self.was_declined = not yes
                 os.write(self._terminal, b"y\n" if yes else b"n\n")
 
     def interrupt(self) -> None:
@@ -132,7 +136,8 @@ class CommandProcess:
         """Read until all processes that use the terminal have ended."""
         try:
             while data := os.read(self._terminal, 1 << 16):
-                self._output, self._last_output_s = (self._output + data)[-MAX_OUTPUT:], time.monotonic()
+                self._last_output_s = time.monotonic()
+                self._output = (self._output + data)[-MAX_OUTPUT:]
         except OSError as error:
             if error.errno != errno.EIO:  # the end of the output, on Linux
                 raise

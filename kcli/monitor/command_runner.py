@@ -14,11 +14,16 @@ from kcli.monitor.forms.cluster import UNDO_COMMANDS
 from kcli.monitor.forms.command import FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
 
-MAX_RUNNING, MAX_REMEMBERED = 10, 50
+MAX_RUNNING = 10
+MAX_REMEMBERED = 50
 QUESTION_TIMEOUT_S = 600.0  # a preview that is older may no longer be true
 STOP_TIMEOUT_S = 10  # for commands that are interrupted because the monitor ends
-RUNNING, ASKING = "running", "asking"
-DONE, FAILED, DECLINED, STOPPED = "done", "failed", "declined", "stopped"
+RUNNING = "running"
+ASKING = "asking"
+DONE = "done"
+FAILED = "failed"
+DECLINED = "declined"
+STOPPED = "stopped"
 
 
 class TooManyCommands(Failure):
@@ -51,15 +56,20 @@ class Change:
         log: AuditLog,
         after_command: Callable[[], None],
     ) -> None:
-        self.audited, self.exit_code = audited, 1
+        self.audited = audited
+        self.exit_code = 1
         self.thread = threading.Thread(target=self._run, daemon=True)
         self._after_command = after_command
-        self.command, self._cluster, self._log = command, cluster, log
-        self._lock, self._answered = threading.Lock(), threading.Event()
+        self.command = command
+        self._cluster = cluster
+        self._log = log
+        self._lock = threading.Lock()
+        self._answered = threading.Event()
         self._process: CommandProcess | None = None
         self._question: str | None = None
         self._undo: dict[str, str] | None = None
-        self._state, self._error = RUNNING, ""
+        self._state = RUNNING
+        self._error = ""
         self._is_confirmed = self._is_stopped = False
 
     @property
@@ -72,7 +82,8 @@ class Change:
     def answer(self, *, yes: bool) -> None:
         with self._lock:
             if self._question:
-                self._question, self._is_confirmed = None, yes
+                self._question = None
+                self._is_confirmed = yes
                 self._answered.set()
             elif self._process:
                 self._process.answer(yes=yes)
@@ -99,7 +110,8 @@ class Change:
             self._error = f"A temporary file cannot be written: {error.strerror}\n"
         finally:
             self.command = self.command._replace(secret=None)
-            self._question, self._state = None, state
+            self._question = None
+            self._state = state
 
     def _preview(self, receipts: IO[bytes]) -> str | None:
         """The final state, if the change ends with its preview or its question."""
@@ -160,7 +172,8 @@ class CommandRunner:
     """The changes of one cluster. `after_command` polls the cluster before a command counts as ended."""
 
     def __init__(self, log: AuditLog, after_command: Callable[[], None]) -> None:
-        self._log, self._after_command = log, after_command
+        self._log = log
+        self._after_command = after_command
         self._lock = threading.Lock()
         self._changes: dict[str, Change] = {}
 

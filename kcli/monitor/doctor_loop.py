@@ -12,7 +12,8 @@ from kcli.errors import Failure
 from kcli.monitor.resets import Resets
 from kcli.monitor.state import DoctorResult
 
-INTERVAL_S, MIN_INTERVAL_S = 60, 10
+INTERVAL_S = 60
+MIN_INTERVAL_S = 10
 COMPARE_AFTER_MS = 300_000  # the age of a snapshot to compare with: an active group has committed since
 DISK_SPACE_INTERVAL_MS = 600_000  # between two measurements that are kept
 
@@ -66,8 +67,10 @@ class DoctorLoop:
         self.snapshot: Snapshot | None = None
         self.error: Failure | None = None
         self.resets = Resets()
-        self._take_snapshot, self._memory = take_snapshot, SnapshotMemory()
-        self._run_requested, self._stopped = threading.Event(), threading.Event()
+        self._take_snapshot = take_snapshot
+        self._memory = SnapshotMemory()
+        self._run_requested = threading.Event()
+        self._stopped = threading.Event()
 
     def run(self) -> None:
         while not self._stopped.is_set():

@@ -213,4 +213,5 @@ class ConsumerRun:
         joined_ms = int(self._joined_ms - self._joined_reported_ms)
         self._joined_reported_ms = self._joined_ms
         self._on_window(window, self._records, self._bytes, joined_ms)
-        self._window_start_ms, self._reported = now_ms, (self._records, self._bytes)
+        self._window_start_ms = now_ms
+        self._reported = (self._records, self._bytes)

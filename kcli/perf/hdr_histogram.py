@@ -23,7 +23,8 @@ LOWEST_VALUE = 1
 HIGHEST_VALUE = 86_400_000_000
 MAX_INFLATED_BYTES = 64 << 20  # more than the counts of any histogram take
 
-_COMPRESSED_COOKIE, _V2_COOKIE = 0x1C849314, 0x1C849313
+_COMPRESSED_COOKIE = 0x1C849314
+_V2_COOKIE = 0x1C849313
 # The cookie, and the size of the deflated rest.
 _ENVELOPE = struct.Struct(">II")
 # The cookie, the size of the counts, an index offset, the digits, the lowest and the highest value, and a scale.
@@ -32,13 +33,15 @@ _HEADER = struct.Struct(">IIIIQQd")
 
 def encoded(counts: Iterable[tuple[int, int]]) -> str:
     """Encode pairs of a value and how often it occurred."""
-    slot_bits, highest = _slot_bits(DIGITS), HIGHEST_VALUE
+    slot_bits = _slot_bits(DIGITS)
+    highest = HIGHEST_VALUE
     slots: Counter[int] = Counter()
     for value, count in counts:
         bucket = max(value.bit_length() - slot_bits - 1, 0)
         slots[(bucket << slot_bits) + (value >> bucket)] += count
         highest = max(highest, value)
-    payload, next_slot = bytearray(), 0
+    payload = bytearray()
+    next_slot = 0
     for slot, count in sorted(slots.items()):
         if empty_slots := slot - next_slot:
             put_varint(payload, -empty_slots)
@@ -66,8 +69,11 @@ def _counts(data: bytes) -> list[tuple[int, int]]:
     cookie, size, _, digits, lowest, _, _ = _HEADER.unpack_from(data)
     if cookie != _V2_COOKIE or size != len(data) - _HEADER.size or not 1 <= digits <= MAX_DIGITS or not lowest:
         raise ValueError("the header is wrong")
-    slot_bits, unit_bits = _slot_bits(digits), lowest.bit_length() - 1
-    counts, slot, position = [], 0, _HEADER.size
+    slot_bits = _slot_bits(digits)
+    unit_bits = lowest.bit_length() - 1
+    counts = []
+    slot = 0
+    position = _HEADER.size
     while position < len(data):
         count, position = varint(data, position)
         if count > 0:

@@ -38,7 +38,8 @@ def run_producers(
     # Child processes cannot ask the user; they inherit the answer.
     guard.approve_change(connection)
     context = multiprocessing.get_context("fork")  # child processes share the payloads
-    children, pipes = [], list[Pipe]()
+    children = []
+    pipes = list[Pipe]()
     messages = _ProcessMessages(pipes, on_window, notice, on_progress)
     stopped: KeyboardInterrupt | None = None
     try:

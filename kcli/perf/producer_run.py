@@ -117,7 +117,8 @@ class ProducerRun:
         network_settings = NetworkSettings.of(self._connection.settings)
         with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
             self._network.start()
-            self._now, self._meter = self._network.now_ms, self._network.meter
+            self._now = self._network.now_ms
+            self._meter = self._network.meter
             with timing(self._network.meter, "metadata wait"):
                 wait_for_topics(self._network, self._load.topics, create=True)
             crc32c(b"")  # importing it must not be measured

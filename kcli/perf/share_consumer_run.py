@@ -94,7 +94,8 @@ class ShareConsumerRun:
     def run(self) -> ShareConsumersResult:
         """Run it; errors that end it early are in the result."""
         stopped: BaseException | None = None
-        started_ms, start_s = wall_clock_ms(), time.monotonic()
+        started_ms = wall_clock_ms()
+        start_s = time.monotonic()
         threads = [
             threading.Thread(target=self._run_consumer, args=(index,), daemon=True)
             for index in range(self._task.consumers)
@@ -144,13 +145,18 @@ class ShareConsumerRun:
 
     def _read(self, index: int, reader: ShareReader, network: Network) -> int:
         """Read until all consumers have enough, the time is over, or no records come; returns the bytes read."""
-        task, bytes_read, last_window = self._task, 0, (0, 0)
+        task = self._task
+        bytes_read = 0
+        last_window = (0, 0)
         start_ms = window_start_ms = last_record_ms = network.now_ms()
-        timeout_ms, has_joined = max(task.timeout_ms, JOIN_MS), False
+        timeout_ms = max(task.timeout_ms, JOIN_MS)
+        has_joined = False
         end_ms = start_ms + task.duration_ms
         while sum(self._records) < task.records and not self._stop.is_set() and network.now_ms() < end_ms:
             if reader.has_partitions and not has_joined:
-                last_record_ms, timeout_ms, has_joined = network.now_ms(), task.timeout_ms, True
+                last_record_ms = network.now_ms()
+                timeout_ms = task.timeout_ms
+                has_joined = True
             deliveries = reader.poll(max(min(POLL_MS, end_ms - network.now_ms()), 0))
             now_ms = network.now_ms()
             for delivery in deliveries:
@@ -169,9 +175,11 @@ class ShareConsumerRun:
                     0.0,
                 )
                 self._on_window(index, window, records, bytes_read)
-                window_start_ms, last_window = now_ms, (records, bytes_read)
+                window_start_ms = now_ms
+                last_window = (records, bytes_read)
             if deliveries:
-                last_record_ms, self._last_record_ms = now_ms, now_ms - start_ms
+                last_record_ms = now_ms
+                self._last_record_ms = now_ms - start_ms
             elif last_record_ms + timeout_ms < now_ms < end_ms:
                 self._timed_out = True
                 break

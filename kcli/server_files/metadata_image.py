@@ -71,7 +71,8 @@ def load_directory(path: str) -> LoadedImage:
             f"{path} has no {FOLDER}", "Specify a node's log directory, or its metadata.log.dir if that is set."
         )
     try:
-        snapshots, segments = Snapshots(OsDisk(), folder).ids(), _segments(folder)
+        snapshots = Snapshots(OsDisk(), folder).ids()
+        segments = _segments(folder)
     except OSError as error:
         raise Failure(f"Cannot read {folder}: {error.strerror}") from error
     reading = _Reading()

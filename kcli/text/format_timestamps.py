@@ -6,7 +6,8 @@ from kcli.text.typed_timestamp import TypedTimestamp
 from kcli.text.units import format_duration
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-CYCLE_YEARS, CYCLE_MS = 400, 146_097 * 86_400_000  # the calendar repeats: this brings any year into Python's range
+CYCLE_YEARS = 400  # the calendar repeats: this brings any year into Python's range
+CYCLE_MS = 146_097 * 86_400_000
 
 
 def timestamp_notes(text: str, timestamp: TypedTimestamp, now_ms: int, minutes_ahead: int) -> tuple[str, ...]:

@@ -142,7 +142,8 @@ def _spelled_date(number: int) -> str | None:
     parts = DATE_WITHOUT_DASHES.fullmatch(str(number))
     if parts is None:
         return None
-    date, time = "-".join(parts.groups()[:3]), ":".join(filter(None, parts.groups()[3:]))
+    date = "-".join(parts.groups()[:3])
+    time = ":".join(filter(None, parts.groups()[3:]))
     text = f"{date}T{time}" if time else date
     return text if parse_timestamp(text, now_ms=0) else None
 

@@ -98,7 +98,8 @@ def plain_record_rate(text: str) -> str:
     if not match or match[3] not in RECORDS:
         raise ValueError(text)
     whole, fraction, unit = match.groups("")
-    scaled, scale = int(whole + fraction) * RECORDS[unit], 10 ** len(fraction)
+    scaled = int(whole + fraction) * RECORDS[unit]
+    scale = 10 ** len(fraction)
     return str(scaled / scale if scaled % scale else scaled // scale)
 
 

@@ -7,7 +7,8 @@ from collections.abc import Iterable
 from itertools import islice
 
 # The similarity that a suggestion needs, as difflib measures it: of a short name, two letters of three.
-MIN_SIMILARITY, MIN_SIMILARITY_OF_SHORT = 0.75, 0.65
+MIN_SIMILARITY = 0.75
+MIN_SIMILARITY_OF_SHORT = 0.65
 SHORT = 4
 MAX_COMPARED = 20_000  # names; comparing so many that are much alike takes half a second
 

@@ -6,7 +6,8 @@ DURATION_UNITS = ((86_400, "d"), (3_600, "h"), (60, "m"), (1, "s"))
 
 def format_size(count: int) -> str:
     """A number of bytes in powers of 1000, as for disks and networks."""
-    unit, value = 0, float(count)
+    unit = 0
+    value = float(count)
     while abs(value) >= 999.95 and unit + 1 < len(UNITS):
         value /= 1000
         unit += 1
@@ -17,7 +18,8 @@ def format_duration(seconds: float, max_units: int = 2) -> str:
     """A duration by its largest units: 0.2 s, 42 s, 3m 20s, 5h 1m, 2d 4h. A terminal gets 7d for 7d 0h."""
     if seconds < 60:
         return f"{seconds:.1f} s" if 0 < seconds < 10 and seconds % 1 else f"{seconds:.0f} s"
-    parts, rest = list[str](), int(seconds)
+    parts = list[str]()
+    rest = int(seconds)
     for size, unit in DURATION_UNITS:
         count, rest = divmod(rest, size)
         if count or parts:

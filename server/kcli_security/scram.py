@@ -81,7 +81,9 @@ def _server_first(message: bytes, client_nonce: str) -> tuple[str, bytes, int]:
     """The nonce, salt and number of iterations in the server's first message. Raises SecurityError."""
     try:
         parts = _parts(message.decode())
-        nonce, salt, iterations = parts["r"], base64.b64decode(parts["s"], validate=True), parts["i"]
+        nonce = parts["r"]
+        salt = base64.b64decode(parts["s"], validate=True)
+        iterations = parts["i"]
     except (ValueError, KeyError) as error:  # UnicodeDecodeError and binascii.Error are ValueErrors
         raise SecurityError("The broker's SCRAM response is invalid") from error
     if not nonce.startswith(client_nonce) or nonce == client_nonce:

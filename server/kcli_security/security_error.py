@@ -6,7 +6,8 @@ class SecurityError(ValueError):
 
     def __init__(self, message: str, advice: str | None = None) -> None:
         super().__init__(message)
-        self.message, self.advice = message, advice
+        self.message = message
+        self.advice = advice
 
 
 class ProviderUnavailable(SecurityError):

@@ -374,7 +374,9 @@ class Node:
         """Stop serving, hand over leaderships, and leave everything complete on disk."""
         if self._stopping:
             return
-        self._stopping, was_ready, self._ready = True, self._ready, False
+        self._stopping = True
+        was_ready = self._ready
+        self._ready = False
         self._listeners.serves.discard(apis.BROKER)
         for timer in self._timers:
             timer.cancel()

@@ -9,7 +9,9 @@ from typing import NamedTuple
 from kcli.client.model import Partition, Quorum, QuorumReplica, Topic
 
 # What happens to a partition. An unclean election keeps it available, without the records that its new leader lacks.
-OFFLINE, LOSES_RECORDS, REFUSES_WRITES = "offline", "loses records", "refuses acks=all"
+OFFLINE = "offline"
+LOSES_RECORDS = "loses records"
+REFUSES_WRITES = "refuses acks=all"
 EFFECTS = (LOSES_RECORDS, OFFLINE, REFUSES_WRITES)
 TOPIC_SETTINGS = MIN_ISR, UNCLEAN_ELECTION = "min.insync.replicas", "unclean.leader.election.enable"
 # Controllers fetch twice a second. After a longer silence than these, one is taken for lost, or cannot be relied on.

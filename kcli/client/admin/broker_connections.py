@@ -136,7 +136,8 @@ class BrokerConnections:
                 self.remember_address(broker, address)
 
     def remember_address(self, broker: int, address: Address) -> None:
-        self._broker_addresses[broker], self._metadata_source = address, self._connections[ANY].named
+        self._broker_addresses[broker] = address
+        self._metadata_source = self._connections[ANY].named
         self._unreachable_brokers.discard(broker)
 
     # -- queries and changes

@@ -13,7 +13,9 @@ from kcli.client.model.quotas import USER, Entity, NewScram, Scram
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 
-EXACT, DEFAULT, ANYBODY = 0, 1, 2
+EXACT = 0
+DEFAULT = 1
+ANYBODY = 2
 MECHANISMS = {1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 NUMBERS = {name: number for number, name in MECHANISMS.items()}
 

@@ -9,7 +9,8 @@ from kcli.client.connection import Address, contexts, properties, registry_setti
 from kcli.client.connection.registry_settings import RegistryIdentity
 from kcli.errors import Failure
 
-READ_ONLY, PROTECTED = "read-only", "protected"
+READ_ONLY = "read-only"
+PROTECTED = "protected"
 VARIABLE = "KCLI_READ_ONLY"
 OFF = ("", "0", "false", "no", "off")
 

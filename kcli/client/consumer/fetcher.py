@@ -507,10 +507,8 @@ class Fetcher:
                 settings = self._network.settings
                 # A fetcher that returned to the leader earlier would be sent away again, and never read anything.
                 preferred_ms = max(settings.metadata_age_ms, settings.retry_backoff_max_ms)
-                state.preferred_replica, state.preferred_until_ms = (
-                    data.preferred_replica,
-                    self._network.now_ms() + preferred_ms,
-                )
+                state.preferred_replica = data.preferred_replica
+                state.preferred_until_ms = self._network.now_ms() + preferred_ms
             try:
                 last = last_header(data.records)
             except OldMessageFormat:

@@ -5,9 +5,14 @@ from typing import NamedTuple
 
 from kcli.client.model import Broker, TopicPartition
 
-CONSUMER_TYPE, CLASSIC_TYPE, SHARE_TYPE, STREAMS_TYPE = "Consumer", "Classic", "Share", "Streams"
+CONSUMER_TYPE = "Consumer"
+CLASSIC_TYPE = "Classic"
+SHARE_TYPE = "Share"
+STREAMS_TYPE = "Streams"
 CONSUMER_PROTOCOL = "consumer"  # the protocol type of classic consumers; empty for groups that only commit offsets
-EMPTY, STABLE, DEAD = "Empty", "Stable", "Dead"
+EMPTY = "Empty"
+STABLE = "Stable"
+DEAD = "Dead"
 CLOSE_MS = 10_000  # a normal delay, because consumers commit only every 5 s by default
 FailedItem = TopicPartition | str | int  # a partition, group or broker for which a request failed
 

@@ -347,7 +347,8 @@ class BrokerConnection:
             self._final_request = 0
 
         self.request_encoded(ApiKey.API_VERSIONS, 0, [[]], self._now_ms() + timeout_ms, on_final_response)
-        self._next_connection, self._final_request = new_connection, self._correlation
+        self._next_connection = new_connection
+        self._final_request = self._correlation
         self._old_outgoing = self._outgoing
         self._outgoing = deque()
 

@@ -465,7 +465,8 @@ class Network:
         self._reached_nodes.add(node)
         self._schedule_renewal(connection)
         self.changes += 1
-        connection.meter, connection.scope = self.meter, _scope(node)
+        connection.meter = self.meter
+        connection.scope = _scope(node)
         connection.approve_request = partial(request_kinds.approve_request, self._connection)
         if self.meter:
             self.meter.add(CLIENT, "connection-creation")

@@ -68,7 +68,8 @@ class Topology:
         former_leaders = former.leaders if former and former.topic.id == metadata.topic_id else {}
         leaders = {}
         for row in metadata.partitions:
-            leader, former_leader = Leader(row.leader_id, row.leader_epoch), former_leaders.get(row.partition_index)
+            leader = Leader(row.leader_id, row.leader_epoch)
+            former_leader = former_leaders.get(row.partition_index)
             # A broker with old metadata may still report the former leader.
             leaders[row.partition_index] = (
                 former_leader if former_leader and former_leader.epoch > leader.epoch >= 0 else leader

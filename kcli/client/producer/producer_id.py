@@ -62,7 +62,8 @@ class ProducerIdSource:
         link = self._network.any_connection()
         if self._requested or link is None or now < self._next_ms:
             return
-        self._requested, self._next_ms = True, now + self._settings.retry_backoff_ms
+        self._requested = True
+        self._next_ms = now + self._settings.retry_backoff_ms
 
         def on_response(response: InitProducerIdResponse | None) -> None:
             self._requested = False

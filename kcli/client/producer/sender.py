@@ -155,7 +155,8 @@ class Sender:
 
     def flush(self, timeout_ms: float = math.inf) -> bool:
         """Send everything, and wait for the responses, at most for this time. Returns whether all have arrived."""
-        self._flushing, deadline_ms = True, self._network.now_ms() + timeout_ms
+        self._flushing = True
+        deadline_ms = self._network.now_ms() + timeout_ms
         self._linger_ms = 0.0
         try:
             while self._active or self._network.has_unsent_data:

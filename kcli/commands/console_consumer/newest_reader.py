@@ -22,8 +22,10 @@ class NewestReader(TaskReader):
         return self._covered
 
     def _read(self) -> None:
-        task, source = self._task, self._source
-        topic, partition = task.selection.topic, task.selection.partition
+        task = self._task
+        source = self._source
+        topic = task.selection.topic
+        partition = task.selection.partition
         assert topic is not None, "--newest needs --topic"
         keys = source.partitions([topic], () if partition is None else [partition])
         ranges = source.resolve(keys, task.range.bounds())
@@ -41,7 +43,8 @@ class NewestReader(TaskReader):
             self._follow([part._replace(start=part.end) for part in ranges])
 
     def _follow(self, ends: list[OffsetRange]) -> None:
-        network, printer = self._network, self.printer
+        network = self._network
+        printer = self.printer
         reader = self._source.read(ends, follow=True)
         idle_since_ms = network.now_ms()
         while printer.remaining > 0 and not reader.is_finished:

@@ -57,7 +57,8 @@ class SearchedRecords:
         self._partitions.add(batch.key)
         for time in times:
             if time >= 0:
-                self._first_ms, self._last_ms = min(self._first_ms, time), max(self._last_ms, time)
+                self._first_ms = min(self._first_ms, time)
+                self._last_ms = max(self._last_ms, time)
 
     def summary(self, matches: int, coverage: Coverage, *, is_limited: bool) -> str:
         """Sentences for the end of the run, which `is_limited` if --max-messages ended it."""

@@ -12,7 +12,9 @@ from kcli.groups import lookup, overview
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
-CONSUMER_TOOL, SHARE_TOOL, STREAMS_TOOL = "consumer-groups", "share-groups", "streams-groups"
+CONSUMER_TOOL = "consumer-groups"
+SHARE_TOOL = "share-groups"
+STREAMS_TOOL = "streams-groups"
 TOOLS = {SHARE_TYPE: SHARE_TOOL, STREAMS_TYPE: STREAMS_TOOL}
 
 

@@ -43,7 +43,8 @@ def wait_for_cluster(
     started  hosts whose nodes have just been started: if one of them ends, the wait ends
     Raises Failure: a node has ended, or it takes too long.
     """
-    progress, next_check = ProgressLine(), time.monotonic() + CHECK_INTERVAL_S
+    progress = ProgressLine()
+    next_check = time.monotonic() + CHECK_INTERVAL_S
 
     def tick() -> None:
         nonlocal next_check

@@ -10,7 +10,8 @@ MAX_TOOL = "perf max"
 # No count or time of a run is larger, and sums of such numbers still fit into the 64 bits of a JSON integer.
 MAX_MEASURED = 1 << 53
 # Options and configs may have Java's largest long, for "no limit".
-MAX_OPTION, OPTION_SECTIONS = 1 << 63, ("run", "client")
+MAX_OPTION = 1 << 63
+OPTION_SECTIONS = ("run", "client")
 
 
 def load_result(path: str) -> dict[str, Any]:

@@ -76,7 +76,8 @@ def _compared(node: exp.Expr) -> Iterable[exp.Expr]:
 
 def sorted_by(ordered: exp.Ordered) -> list[exp.Expr]:
     """ORDER BY may name columns of the result by their numbers, or all of them."""
-    query, key = ordered.find_ancestor(exp.Query), ordered.this
+    query = ordered.find_ancestor(exp.Query)
+    key = ordered.this
     selects: list[exp.Expr] = list(query.selects) if query else []
     if key.is_int:
         return selects[key.to_py() - 1 : key.to_py()]

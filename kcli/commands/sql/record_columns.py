@@ -95,7 +95,8 @@ class RecordColumns:
 
     def _convert(self) -> None:
         self._converted.append(to_arrow(self._values))
-        self._values, self._converted_size = {name: [] for name in self._values}, self.size
+        self._values = {name: [] for name in self._values}
+        self._converted_size = self.size
 
     def _decode(self, part: str, batch: FetchedBatch, records: Sequence[FastRecord]) -> list[Decoded | None]:
         if part == KEY:

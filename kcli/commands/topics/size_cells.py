@@ -13,7 +13,8 @@ from kcli.text.units import format_duration, format_size
 
 HEADINGS = ("TOPIC", "PARTITION", "FIRST", "LAST", "SIZE", "LAST-WRITE")
 # An empty partition has no offsets and no last write; what a broker has not reported is unknown.
-NONE, UNKNOWN = "-", "?"
+NONE = "-"
+UNKNOWN = "?"
 NO_TIMESTAMP = -1
 
 

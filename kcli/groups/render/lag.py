@@ -14,11 +14,13 @@ from kcli.command_line.unknown import Failed
 from kcli.text.tables import GAP, column_widths, table_lines
 from kcli.text.units import format_duration
 
-MISSING, NEVER = "-", "never"
+MISSING = "-"
+NEVER = "never"
 SINCE = "UNREAD SINCE"
 LEFT_ALIGNED = frozenset({"GROUP", "STATE", "TOPIC"})
 NAME_COLUMNS = ("GROUP", "TOPIC")
-DOTS, MIN_NAME = "...", 12
+DOTS = "..."
+MIN_NAME = 12
 FOOTER_SHARE = 3  # the lines below a table get at most a third of the window
 Rows = list[tuple[str, ...]]
 

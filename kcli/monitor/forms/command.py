@@ -19,7 +19,8 @@ SECRET_FILE = "@./secret.txt"  # stands for a password in the words; kcli reads 
 NUMBER = re.compile(r"-?[0-9]{1,19}")
 # A smaller number without a unit is hardly meant as milliseconds or bytes. Where nothing names the unit, as the name
 # of a setting does, a duration may also be meant in seconds.
-MIN_BARE_NUMBER, MIN_BARE_DURATION_MS = 1_000, 3_600_000
+MIN_BARE_NUMBER = 1_000
+MIN_BARE_DURATION_MS = 3_600_000
 # As the console producer's name of a schema: that of the subject which is named after the topic.
 LATEST_SCHEMA = "topic"
 

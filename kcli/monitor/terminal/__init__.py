@@ -61,7 +61,8 @@ def _body(screen: Screen) -> StyleAndTextTuples:
 
 
 def _key_bindings(screen: Screen) -> KeyBindings:
-    keys, is_typing = KeyBindings(), Condition(lambda: screen.typed is not None)
+    keys = KeyBindings()
+    is_typing = Condition(lambda: screen.typed is not None)
     commands: dict[str, Callable[[], object]] = {
         "q": lambda: get_app().exit(),
         "tab": partial(screen.next_view, 1),

@@ -54,7 +54,8 @@ def _skew(layout: ReplicaLayout) -> Skew | None:
 def broker_weights(layout: ReplicaLayout) -> dict[int, Weight]:
     sizes, rates, led_rates = (defaultdict[int, list[int | None]](list) for _ in range(3))
     for key, replicas in layout.partitions.items():
-        size, rate = layout.sizes.get(key), layout.rates.get(key)
+        size = layout.sizes.get(key)
+        rate = layout.rates.get(key)
         for broker in replicas:
             sizes[broker].append(size)
             rates[broker].append(rate)

@@ -30,7 +30,8 @@ class _Partition(Generic[Item]):
     """
 
     def __init__(self, unread: OffsetRange, step: int) -> None:
-        self.unread, self.step = unread, step
+        self.unread = unread
+        self.step = step
         self.matches: deque[Match[Item]] = deque()
         self.reached_ms: int | None = None
 

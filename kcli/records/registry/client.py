@@ -268,7 +268,8 @@ class RegistryClient:
         status = response.status
         try:
             fields = json.loads(response.body)
-            code, message = int(fields["error_code"]), " ".join(str(fields["message"]).split())
+            code = int(fields["error_code"])
+            message = " ".join(str(fields["message"]).split())
         except (KeyError, TypeError, ValueError, RecursionError):
             code = status
             message = ""

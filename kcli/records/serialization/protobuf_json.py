@@ -28,13 +28,16 @@ from kcli.records.serialization import (
 from kcli.records.serialization.json_values import BYTES_FIELD
 from kcli.text.spelling import did_you_mean
 
-ANY, FIELD_MASK, DECIMAL = "google.protobuf.Any", "google.protobuf.FieldMask", "confluent.type.Decimal"
+ANY = "google.protobuf.Any"
+FIELD_MASK = "google.protobuf.FieldMask"
+DECIMAL = "confluent.type.Decimal"
 STRUCT, VALUE, LIST_VALUE = (f"google.protobuf.{name}" for name in ("Struct", "Value", "ListValue"))
 WRAPPERS = frozenset(
     f"google.protobuf.{name}Value"
     for name in ("Double", "Float", "Int64", "UInt64", "Int32", "UInt32", "Bool", "String", "Bytes")
 )
-TIMESTAMP, NANOS_PER_SECOND = "google.protobuf.Timestamp", 1_000_000_000
+TIMESTAMP = "google.protobuf.Timestamp"
+NANOS_PER_SECOND = 1_000_000_000
 # These are a text, or an object with their fields if no text stands for their content.
 AS_TEXT = frozenset({TIMESTAMP, "google.protobuf.Duration", FIELD_MASK})
 SHORT_FORMS = frozenset({ANY, DECIMAL, STRUCT, VALUE, LIST_VALUE, *WRAPPERS, *AS_TEXT})
@@ -291,13 +294,15 @@ def _fill_any(packed: Any, value: dict[str, JsonValue]) -> None:
     type_url = str(value["@type"])
     descriptor = _packed_type(packed, type_url)
     if value.keys() == {"@type", BYTES_FIELD}:
-        packed.type_url, packed.value = type_url, json_values.to_bytes(value[BYTES_FIELD])
+        packed.type_url = type_url
+        packed.value = json_values.to_bytes(value[BYTES_FIELD])
     elif descriptor is None or descriptor.full_name in SHORT_FORMS:
         _parse(packed, value)
     else:
         content = message_factory.GetMessageClass(descriptor)()
         _fill(content, {name: item for name, item in value.items() if name != "@type"})
-        packed.type_url, packed.value = type_url, serialize(content)
+        packed.type_url = type_url
+        packed.value = serialize(content)
 
 
 def serialize(message: Message) -> bytes:

@@ -110,7 +110,8 @@ class SchemaCache:
             if failure.status == NOT_FOUND:
                 return f"the schema registry has no schema {schema_id}"
             return f"schema {schema_id} cannot be fetched: {failure.message}"
-        self._outage, self._retry_at_s = failure, self._clock() + RETRY_AFTER_S
+        self._outage = failure
+        self._retry_at_s = self._clock() + RETRY_AFTER_S
         if not self._has_reported_outage:
             self._has_reported_outage = True
             self._on_outage(failure)

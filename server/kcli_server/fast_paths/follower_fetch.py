@@ -153,7 +153,8 @@ class FollowerFetch:
 
     def _wait(self, correlation_id: int, wait_ms: int) -> "WaitingResponse":
         self._waiting = waiting = WaitingResponse(loop=self._loop)
-        waiting.correlation_id, waiting.began_ms = correlation_id, self._clock.now_ms()
+        waiting.correlation_id = correlation_id
+        waiting.began_ms = self._clock.now_ms()
         self._partition.polls[self] = self._session.polls[self] = None
         self._due = self._loop.time() + wait_ms / 1000
         if self._timer is None or self._timer_due > self._due:

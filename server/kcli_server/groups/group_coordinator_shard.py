@@ -72,7 +72,8 @@ from kcli_server.model.coordination import Decision, Entry, Now, Producer
 ModernGroupClass = type[ConsumerGroup] | type[ShareGroup] | type[StreamsGroup]
 G = TypeVar("G", ConsumerGroup, ShareGroup, StreamsGroup)
 # The timers of the shard.
-EXPIRE_OFFSETS, DELETE_TOPIC_OFFSETS = "expire offsets", "delete the offsets of deleted topics"
+EXPIRE_OFFSETS = "expire offsets"
+DELETE_TOPIC_OFFSETS = "delete the offsets of deleted topics"
 DEAD = "Dead"
 # From this version of DescribeGroups on, a group that does not exist is an error, not a dead group.
 FIRST_NOT_FOUND_VERSION = 6
@@ -278,7 +279,8 @@ class GroupCoordinatorShard:
 
     def begin_rebalance(self, group_id: str, now: Now) -> Decision[None]:
         """Let the members of a classic group join again, unless they are doing that."""
-        decision, group = DecisionBuilder(now), self.groups.get(group_id)
+        decision = DecisionBuilder(now)
+        group = self.groups.get(group_id)
         if isinstance(group, ClassicGroup) and group.state in (ClassicGroupState.STABLE, ClassicGroupState.COMPLETING):
             ClassicGroupRebalance(group, decision, self.settings).prepare()
         return decision.build(None)
@@ -289,7 +291,8 @@ class GroupCoordinatorShard:
         self, request: JoinGroupRequest, caller: JoinGroupCaller, now: Now, token: int
     ) -> Decision[JoinGroupResponse | None]:
         decision = DecisionBuilder(now, token)
-        group_id, group = request.group_id, self.groups.get(request.group_id)
+        group_id = request.group_id
+        group = self.groups.get(request.group_id)
         if group is None and request.member_id:
             return decision.build(join_error(request.member_id, ErrorCode.UNKNOWN_MEMBER_ID))
         if group is not None and not isinstance(group, ClassicGroup) and group.is_replaceable and not request.member_id:
@@ -346,10 +349,12 @@ class GroupCoordinatorShard:
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `consumer_group_heartbeat.heartbeat` raises.
         """
         decision = DecisionBuilder(now)
-        group_id, group = request.group_id, self.groups.get(request.group_id)
+        group_id = request.group_id
+        group = self.groups.get(request.group_id)
         if group is None and request.member_epoch > JOIN_EPOCH:
             raise Rejected(ErrorCode.GROUP_ID_NOT_FOUND, f"Consumer group {group_id} not found.")
-        settings, classic_group = self._consumer_group_settings(group_id), None
+        settings = self._consumer_group_settings(group_id)
+        classic_group = None
         if request.member_epoch == JOIN_EPOCH:
             group = self._group_to_join(ConsumerGroup, group_id, decision)
             if isinstance(group, ClassicGroup):
@@ -371,7 +376,8 @@ class GroupCoordinatorShard:
         self, group_id: str, matches: Mapping[str, frozenset[str]], topic_changes: int, now: Now
     ) -> Decision[None]:
         """The topics that regular expressions match: the answer to a ResolveRegexes."""
-        decision, group = DecisionBuilder(now), self._find(ConsumerGroup, group_id)
+        decision = DecisionBuilder(now)
+        group = self._find(ConsumerGroup, group_id)
         if group is not None:
             update = ConsumerGroupUpdate(group, decision, self._settings_of(group))
             update.on_regexes_resolved(matches, topic_changes)
@@ -386,7 +392,8 @@ class GroupCoordinatorShard:
 
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `share_group_heartbeat.heartbeat` raises.
         """
-        decision, group_id = DecisionBuilder(now), request.group_id
+        decision = DecisionBuilder(now)
+        group_id = request.group_id
         if group_id not in self.groups:
             if request.member_epoch != JOIN_EPOCH:
                 raise Rejected(ErrorCode.GROUP_ID_NOT_FOUND, f"Share group {group_id} not found.")
@@ -399,7 +406,8 @@ class GroupCoordinatorShard:
         self, group_id: str, partitions: PartitionsByTopic, now: Now, *, failed: bool = False
     ) -> Decision[None]:
         """The share coordinator has answered a request to initialize the states of these partitions."""
-        decision, group = DecisionBuilder(now), self._find(ShareGroup, group_id)
+        decision = DecisionBuilder(now)
+        group = self._find(ShareGroup, group_id)
         if group is not None:
             share_partition_states.end_initialization(group, decision, partitions, failed=failed)
         return decision.build(None)
@@ -423,7 +431,8 @@ class GroupCoordinatorShard:
 
         Raises Rejected: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP.
         """
-        decision, group = DecisionBuilder(now), self._require(ShareGroup, group_id)
+        decision = DecisionBuilder(now)
+        group = self._require(ShareGroup, group_id)
         group.check_delete()
         if topic_ids is None:
             topic_ids = {*group.initialized, *group.initializing, *group.deleting}
@@ -431,7 +440,8 @@ class GroupCoordinatorShard:
 
     def on_share_offsets_deleted(self, group_id: str, topic_ids: Collection[UUID], now: Now) -> Decision[None]:
         """The share coordinator has deleted the states of these topics."""
-        decision, group = DecisionBuilder(now), self._find(ShareGroup, group_id)
+        decision = DecisionBuilder(now)
+        group = self._find(ShareGroup, group_id)
         if group is not None:
             share_partition_states.end_deletion(group, decision, topic_ids)
         return decision.build(None)
@@ -450,7 +460,8 @@ class GroupCoordinatorShard:
 
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `streams_group_heartbeat.heartbeat` raises.
         """
-        decision, group_id = DecisionBuilder(now), request.group_id
+        decision = DecisionBuilder(now)
+        group_id = request.group_id
         group = self.groups.get(group_id)
         if request.member_epoch == JOIN_EPOCH:
             group = self._group_to_join(StreamsGroup, group_id, decision)
@@ -468,7 +479,8 @@ class GroupCoordinatorShard:
 
         Raises Rejected: GROUP_ID_NOT_FOUND, and what `StreamsGroupUpdate.set_description` raises.
         """
-        decision, group = DecisionBuilder(now), self._require(StreamsGroup, request.group_id)
+        decision = DecisionBuilder(now)
+        group = self._require(StreamsGroup, request.group_id)
         group.require_member(request.member_id)
         update = StreamsGroupUpdate(group, decision, self._settings_of(group))
         update.set_description(request.topology_epoch, request.topology_description)
@@ -480,14 +492,16 @@ class GroupCoordinatorShard:
     def commit_offsets(
         self, request: OffsetCommitRequest, api_version: int, now: Now
     ) -> Decision[OffsetCommitResponse]:
-        decision, group = DecisionBuilder(now), self.groups.get(request.group_id)
+        decision = DecisionBuilder(now)
+        group = self.groups.get(request.group_id)
         return decision.build(offset_requests.commit_offsets(group, decision, self.settings, request, api_version))
 
     def commit_offsets_in_transaction(
         self, request: TxnOffsetCommitRequest, api_version: int, now: Now
     ) -> Decision[TxnOffsetCommitResponse]:
         """The records belong to the transaction of the request's producer."""
-        decision, group = DecisionBuilder(now), self.groups.get(request.group_id)
+        decision = DecisionBuilder(now)
+        group = self.groups.get(request.group_id)
         response = offset_requests.commit_offsets_in_transaction(group, decision, self.settings, request, api_version)
         return replace(decision.build(response), producer=Producer(request.producer_id, request.producer_epoch))
 
@@ -496,7 +510,8 @@ class GroupCoordinatorShard:
         return offset_requests.fetch_offsets(group, self.offsets, request, require_stable=require_stable)
 
     def delete_offsets(self, request: OffsetDeleteRequest, now: Now) -> Decision[OffsetDeleteResponse]:
-        decision, group = DecisionBuilder(now), self.groups.get(request.group_id)
+        decision = DecisionBuilder(now)
+        group = self.groups.get(request.group_id)
         return decision.build(offset_requests.delete_offsets(group, self.offsets, decision, request))
 
     # list, describe, delete
@@ -520,7 +535,8 @@ class GroupCoordinatorShard:
         response = DescribedGroup(group_id=group_id, group_state=DEAD)
         if api_version >= FIRST_NOT_FOUND_VERSION:
             reason = "not found." if group is None else "is not a classic group."
-            response.error_code, response.error_message = ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} {reason}"
+            response.error_code = ErrorCode.GROUP_ID_NOT_FOUND
+            response.error_message = f"Group {group_id} {reason}"
         return response
 
     def describe_consumer_group(self, group_id: str) -> DescribedConsumerGroup:

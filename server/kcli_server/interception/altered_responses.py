@@ -31,7 +31,8 @@ def alter(response: Any, rule: Rule, topic_names: TopicNames, former_topics: Map
     former_topics  the metadata when the rule began
     """
     array = "topics" if rule.effect.stale else "responses"
-    topics, is_altered = [], False
+    topics = []
+    is_altered = False
     for topic in getattr(response, array):
         name = getattr(topic, "name", "") or getattr(topic, "topic", "") or topic_names.get(topic.topic_id, "")
         rows = list(topic.partitions)

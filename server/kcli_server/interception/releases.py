@@ -121,7 +121,8 @@ def newest_versions(release: str) -> Mapping[int, int]:
 
 def as_release(response: ApiVersionsResponse, release: str) -> ApiVersionsResponse:
     """A response without the versions and feature levels that the release lacks."""
-    newest, levels = newest_versions(release), _feature_levels(release)
+    newest = newest_versions(release)
+    levels = _feature_levels(release)
     return replace(
         response,
         api_keys=[

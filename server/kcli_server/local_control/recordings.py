@@ -26,10 +26,13 @@ from kcli_server.net.service import Bytes
 
 WATCHER_CHECK_S = 1.0
 # A node keeps two segments of a recording, and deletes the older one when it begins a third.
-SEGMENT_BYTES, KEPT_SEGMENTS = 16 << 20, 2
+SEGMENT_BYTES = 16 << 20
+KEPT_SEGMENTS = 2
 # The fields of a longer request are left out. Records do not count, as they are never shown.
 MAX_FIELDS_BYTES = 1 << 20
-ANSWERED, NO_RESPONSE_EXPECTED, CONNECTION_CLOSED = "answered", "no response expected", "connection closed"
+ANSWERED = "answered"
+NO_RESPONSE_EXPECTED = "no response expected"
+CONNECTION_CLOSED = "connection closed"
 
 log = logging.getLogger(__name__)
 
@@ -37,10 +40,12 @@ log = logging.getLogger(__name__)
 class Recording:
     def __init__(self, folder: str, node: int) -> None:
         """Read what the watcher wants to see, and go on with this node's last segment. Raises OSError."""
-        self._folder, self._node = folder, node
+        self._folder = folder
+        self._node = node
         with open(os.path.join(folder, WATCHER), encoding="utf-8") as file:
             wanted = json.load(file)
-        self.selector, self.errors_only = Selector.from_json(wanted["selector"]), bool(wanted["errors_only"])
+        self.selector = Selector.from_json(wanted["selector"])
+        self.errors_only = bool(wanted["errors_only"])
         self._segment = max(segment_numbers(os.listdir(folder)).get(node, ()), default=0)
         self._file = self._open_segment()
 
@@ -73,7 +78,9 @@ class Recordings:
     """The recordings in the cluster's folder `folder`."""
 
     def __init__(self, folder: str, node: int, on_change: Callable[[], None]) -> None:
-        self._folder, self._node, self._on_change = folder, node, on_change
+        self._folder = folder
+        self._node = node
+        self._on_change = on_change
         self._recordings: dict[str, Recording] = {}
         self._timer: asyncio.TimerHandle | None = None
 
@@ -122,7 +129,8 @@ def record(exchange: Exchange, recordings: Sequence[Recording], response: Bytes 
 
     is_closed  its connection has ended, after the response if there is one
     """
-    duration_ns, errors = exchange.duration_ns, {}
+    duration_ns = exchange.duration_ns
+    errors = {}
     if response:
         decoded = exchange.decode_response(response, with_records=False)
         errors = describe_errors(exchange.response_struct, decoded, exchange.topic_names)

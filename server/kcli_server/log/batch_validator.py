@@ -56,7 +56,8 @@ class BatchValidator:
         try:
             if examined is not None and examined.demands == self._requirements(head):
                 if examined.data is not None:
-                    data, head = examined.data, batch.header(examined.data)
+                    data = examined.data
+                    head = batch.header(examined.data)
                     self._check_size(head.size)
             elif head.count > MAX_RECORDS or (size > MAX_RECODED_BYTES and self._needs_recompression(head)):
                 return self._examination(data, head)

@@ -137,7 +137,9 @@ class LogSegment:
                 file.truncate(0)
         finally:
             file.close()
-        self._offsets, self._times, self._txns = OffsetIndex(), TimeIndex(), TxnIndex()
+        self._offsets = OffsetIndex()
+        self._times = TimeIndex()
+        self._txns = TxnIndex()
         self._max_timestamp = (NO_TIMESTAMP, self.base)
         self._first_timestamp = NO_TIMESTAMP
 
@@ -222,7 +224,8 @@ class LogSegment:
             self._offsets = offsets
             self._times = times
         elif size == 0:
-            self._offsets, self._times = OffsetIndex(), TimeIndex()
+            self._offsets = OffsetIndex()
+            self._times = TimeIndex()
         else:
             log.warning("Rebuilding the indexes of %s: missing or corrupt", self.log_path)
             self.rebuild()
@@ -290,7 +293,8 @@ class LogSegment:
         self._since_index = indexes.since_index
 
     def reset_indexes(self) -> None:
-        self._offsets, self._times = OffsetIndex(), TimeIndex()
+        self._offsets = OffsetIndex()
+        self._times = TimeIndex()
         self._max_timestamp = (NO_TIMESTAMP, self.base)
         self._first_timestamp = None
         self._since_index = 0

@@ -408,7 +408,8 @@ class NodeConnection(asyncio.BufferedProtocol):
             return True
         if following is None:
             return False
-        self._next_id, self.last_request_at = next_id, self.loop.time()
+        self._next_id = next_id
+        self.last_request_at = self.loop.time()
         self._pending.append((next_id, api_key, version, future, again))
         self._transport.write(following)
         self._traffic.count_request(len(following))

@@ -207,7 +207,8 @@ class SchemasTopic:
 
         Whether this returns or raises, `was_appended` tells the result after the next `catch_up`. One call at a time.
         """
-        self._awaited, topic = None, self._broker.image.topics.get(TOPIC)
+        self._awaited = None
+        topic = self._broker.image.topics.get(TOPIC)
         if topic is None or topic.topic_id != self._topic_id:
             raise Rejected(ErrorCode.UNKNOWN_TOPIC_ID, "It was deleted")
         self._check_compacted()

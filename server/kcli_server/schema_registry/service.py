@@ -34,7 +34,8 @@ MAX_CONNECTIONS = 256
 MAX_BODY_BYTES = 4 << 20
 TOPIC_TIMEOUT_S = 15  # longer than the election of a new leader takes
 IMMUTABLE_READ_TIMEOUT_S = 1
-FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.01, 0.25
+FIRST_PAUSE_S = 0.01
+LONGEST_PAUSE_S = 0.25
 REGISTRY_JSON = "application/vnd.schemaregistry.v1+json"
 # A browser asks before it sends one of these to another site, so a web page cannot post schemas to localhost.
 CONTENT_TYPES = (REGISTRY_JSON, "application/vnd.schemaregistry+json", "application/json", "application/octet-stream")
@@ -45,7 +46,8 @@ class SchemaRegistry:
     """The schema registry of a node. `is_ready` says whether the broker serves clients. Raises SecurityError."""
 
     def __init__(self, broker: Broker, is_ready: Callable[[], bool]) -> None:
-        self._cluster_id, self._is_ready = broker.cluster_id, is_ready
+        self._cluster_id = broker.cluster_id
+        self._is_ready = is_ready
         self.access = RegistryAccess(broker)
         self.server = HttpServer(self._answer, max_connections=MAX_CONNECTIONS, max_body_bytes=MAX_BODY_BYTES)
         self._topic = SchemasTopic(broker)
@@ -92,7 +94,8 @@ class SchemaRegistry:
 
         def decide() -> Decision:
             try:
-                state, max_bytes = self._topic.state, self._topic.max_batch_bytes
+                state = self._topic.state
+                max_bytes = self._topic.max_batch_bytes
                 return route.handler(
                     Call(state, self._cluster_id, route.path, route.query, request.body, known_finding, max_bytes)
                 )
@@ -150,7 +153,8 @@ async def _patiently(
     step: Callable[[], Awaitable[T]], timeout_s: float = TOPIC_TIMEOUT_S, lock: asyncio.Lock | None = None
 ) -> T:
     """Repeat a step with the topic until it works; the lock is held all that time. Raises RegistryError."""
-    reason, pause_s = "Its leader does not answer", FIRST_PAUSE_S
+    reason = "Its leader does not answer"
+    pause_s = FIRST_PAUSE_S
     try:
         async with asyncio.timeout(timeout_s), lock or nullcontext():
             while True:

@@ -138,7 +138,8 @@ class ClassicMember:
         if not self._request_pending and now_ms >= self._next_step_ms:
             effects += self._next_step(now_ms)
         if self._may_send_heartbeat and now_ms >= self._next_heartbeat_ms:
-            self._heartbeat_pending, self._next_heartbeat_ms = True, now_ms + self._heartbeat_interval_ms
+            self._heartbeat_pending = True
+            self._next_heartbeat_ms = now_ms + self._heartbeat_interval_ms
             effects.append(self._heartbeat())
         return effects
 
@@ -245,7 +246,8 @@ class ClassicMember:
         self.assigned = frozenset(read_assignment(data))
         self._read = {}
         self._committed = {}
-        self.phase, self._next_heartbeat_ms = Phase.RESTORING, now_ms + self._settings.heartbeat_ms
+        self.phase = Phase.RESTORING
+        self._next_heartbeat_ms = now_ms + self._settings.heartbeat_ms
         return self.on_time(now_ms)
 
     def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:

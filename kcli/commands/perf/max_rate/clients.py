@@ -95,7 +95,8 @@ class _StepProducer:
     def run(self, wait_for_start: WaitForStart, stop: DeferredStop) -> ProducerReport:
         """Write until the step is over, hopeless or throttled. Raises Failure if the brokers refuse a record."""
         self._greet_leaders()
-        self._start_ms, processors = wait_for_start(), ProcessorProbe()
+        self._start_ms = wait_for_start()
+        processors = ProcessorProbe()
         self._producer.hold = stop
         is_complete = False
         with suppress(Stopped):

@@ -86,7 +86,9 @@ def _collect(
     on_progress: Callable[[float], None],
 ) -> list[ClientReport]:
     reports: dict[Pipe, ClientReport] = {}
-    ready_count, start_ms, is_stopping = 0, None, False
+    ready_count = 0
+    start_ms = None
+    is_stopping = False
     while running := [pipe for pipe in children if pipe not in reports]:
         for pipe in wait(running, TICK_S):
             assert isinstance(pipe, Pipe), "nothing else is waited for"

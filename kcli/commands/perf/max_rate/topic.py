@@ -157,7 +157,8 @@ class SearchTopic:
 
         if self.is_own and self._stored_bytes and (self._stored_bytes >= REPLACED_BYTES or not fits()):
             self._delete(self._admin)
-            self._stored_bytes, self._freed_by_s = 0.0, time.monotonic() + FREEING_S
+            self._stored_bytes = 0.0
+            self._freed_by_s = time.monotonic() + FREEING_S
             self._create()
         while not fits():
             if time.monotonic() >= self._freed_by_s:

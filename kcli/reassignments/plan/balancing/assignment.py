@@ -150,13 +150,19 @@ class Assignment:
 
         Of brokers with equal costs, the one with the least load is chosen.
         """
-        assigned, original = self.assigned[partition], self.original[partition]
-        size, rate = self.sizes[partition], self.rates[partition]
+        assigned = self.assigned[partition]
+        original = self.original[partition]
+        size = self.sizes[partition]
+        rate = self.rates[partition]
         move_cost = self.move_costs[partition]
         topic = self.topic_counts[self.topics[partition]]
-        count, disk, traffic = self.count, self.disk, self.traffic
-        topic_price, topic_adding = topic.price, topic.adding
-        count_price, count_adding = count.price, count.adding
+        count = self.count
+        disk = self.disk
+        traffic = self.traffic
+        topic_price = topic.price
+        topic_adding = topic.adding
+        count_price = count.price
+        count_adding = count.adding
         room = self.room.largest if size and self.room else None
         best = None
         best_load = -math.inf
@@ -166,7 +172,8 @@ class Assignment:
                 cost += move_cost
             if cost > limit or broker in assigned or (room and size > room[broker] and broker not in original):
                 continue
-            stored, written = disk.excess[broker], traffic.excess[broker]
+            stored = disk.excess[broker]
+            written = traffic.excess[broker]
             if (after := stored + size) > 0:
                 cost += disk.prices[broker] * (size * (after + stored) if stored > 0 else after * after)
             if (after := written + rate) > 0:
@@ -175,12 +182,15 @@ class Assignment:
                 load = disk.prices[broker] * stored * size + traffic.prices[broker] * written * rate
                 load = load if size or rate else count.counts[broker]
                 if cost < limit or load < best_load:
-                    limit, best, best_load = cost, broker, load
+                    limit = cost
+                    best = broker
+                    best_load = load
         return limit, best
 
     def affordable_destinations(self, partition: int, source: int) -> Sequence[int]:
         """The brokers to which a partition may move from `source`, within the bytes that may still be copied."""
-        destinations, original = self.destinations(partition, source), self.original[partition]
+        destinations = self.destinations(partition, source)
+        original = self.original[partition]
         if self.sizes[partition] <= self.spare_bytes or source not in original:
             return destinations
         return [broker for broker in destinations if broker in original]
@@ -227,7 +237,8 @@ class Assignment:
 
     def violation(self) -> float:
         """How far it is beyond its limits, with each goal weighted by its importance; 0 if it is balanced."""
-        measures, limits = self.measures(), self.limits
+        measures = self.measures()
+        limits = self.limits
         excess = Measures(
             disk=self.disk.violation(),
             traffic=self.traffic.violation(),

@@ -84,7 +84,9 @@ class _CountBounds:
 
     def move(self, source: int, destination: int) -> int:
         """Count a move, and return how much further beyond the bounds it leads."""
-        counts, lows, highs = self._counts, self._lows, self._highs
+        counts = self._counts
+        lows = self._lows
+        highs = self._highs
         at_source = (counts[source] <= lows[source]) - (counts[source] > highs[source])
         at_destination = (counts[destination] >= highs[destination]) - (counts[destination] < lows[destination])
         counts[source] -= 1
@@ -138,7 +140,8 @@ class _Annealing:
         """Go back to the original replicas, as far as the hard rules allow. The cheapest plans are close to them."""
         replicas = self._replicas
         for partition, position in self._slots:
-            brokers, original = replicas.assigned[partition], replicas.original[partition]
+            brokers = replicas.assigned[partition]
+            original = replicas.original[partition]
             destinations = () if brokers[position] in original else replicas.destinations(partition, brokers[position])
             if vacated := [broker for broker in original if broker in destinations and broker not in brokers]:
                 self._try([(partition, position, vacated[0])], _LEAST_PENALTY, tolerated_loss=math.inf)
@@ -169,7 +172,8 @@ class _Annealing:
 
     def _swap(self) -> list[tuple[int, int, int]]:
         """Two slots, each with the broker of the other; nothing if the choice breaks a hard rule."""
-        assigned, destinations = self._replicas.assigned, self._replicas.destinations
+        assigned = self._replicas.assigned
+        destinations = self._replicas.destinations
         first, first_position = self._slots[self._next_number() % len(self._slots)]
         second, second_position = self._slots[self._next_number() % len(self._slots)]
         first_broker = assigned[first][first_position]

@@ -75,7 +75,8 @@ def leaders_to_pin(layout: NumberedLayout, leaders: Assignment) -> dict[int, int
     little. The search would hand them such topics whole, and the other brokers could then lead no part of them.
     So only the few topics that help most have leaders that are not pinned.
     """
-    all_bytes, all_rates = max(1, sum(layout.sizes)), max(1, sum(layout.rates))
+    all_bytes = max(1, sum(layout.sizes))
+    all_rates = max(1, sum(layout.rates))
     contrasts = defaultdict[int, list[float]](list)
     for topic, size, rate in zip(layout.topics, layout.sizes, layout.rates, strict=True):
         contrasts[topic].append(abs(size / all_bytes - rate / all_rates))
@@ -123,9 +124,11 @@ def _even_out(replica_lists: Sequence[list[int]], takeovers: Counter[int], open_
         improved = False
         for replicas in replica_lists:
             for position in range(2, len(replicas)):
-                second, other = replicas[1], replicas[position]
+                second = replicas[1]
+                other = replicas[position]
                 if other in open_brokers and takeovers[second] > takeovers[other] + 1:
-                    replicas[1], replicas[position] = other, second
+                    replicas[1] = other
+                    replicas[position] = second
                     takeovers[second] -= 1
                     takeovers[other] += 1
                     improved = True

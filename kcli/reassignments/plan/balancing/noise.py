@@ -64,7 +64,8 @@ def worth_in_bytes(before: Standing, after: Standing) -> float:
     aims = limits.aims()
     is_tight = _may_exceed(after.disks, limits.disk) or _may_exceed(after.traffic, limits.traffic)
     count_noise = _COUNT_NOISE if is_tight else 0
-    old, new = before.measures, after.measures
+    old = before.measures
+    new = after.measures
     gains = Measures(
         disk=_load_gain(before.disks, after.disks, limits.disk, aims.disk),
         traffic=_load_gain(before.traffic, after.traffic, limits.traffic, aims.traffic),

@@ -29,7 +29,8 @@ class NumberedLayout:
         self.excluded = frozenset(self.numbers(layout.policy.excluded))
         self.racks = _numbered(map(layout.rack, self.broker_ids))
 
-        sizes, rates = layout.sizes, layout.rates
+        sizes = layout.sizes
+        rates = layout.rates
         self.keys = sorted(layout.partitions, key=lambda key: (-sizes.get(key, 0), -rates.get(key, 0), key))
         self.sizes = [sizes.get(key, 0) for key in self.keys]
         self.rates = [rates.get(key, 0) for key in self.keys]

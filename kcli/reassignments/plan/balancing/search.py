@@ -140,7 +140,8 @@ class Search:
 
     def _movable(self, partitions: Iterable[int]) -> Iterator[tuple[int, int]]:
         """Each partition with each of its brokers that it may leave. A broker that is not open keeps what it has."""
-        assigned, original = self.assignment.assigned, self.assignment.original
+        assigned = self.assignment.assigned
+        original = self.assignment.original
         sources = frozenset() if self._new_only else self.assignment.open
         for partition in partitions:
             pinned_broker = self._pinned.get(partition)
@@ -168,7 +169,9 @@ class Search:
         A move mostly lowers the gain of others. So the queue keeps old estimates, and only its head is priced again.
         """
         assignment = self.assignment
-        removal_gain_of, least_cost, move_costs = assignment.removal_gain, assignment.least_cost, assignment.move_costs
+        removal_gain_of = assignment.removal_gain
+        least_cost = assignment.least_cost
+        move_costs = assignment.move_costs
         queue = []
         priced_partition = None
         for partition, source in self._movable(self._partitions):

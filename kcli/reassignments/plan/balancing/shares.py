@@ -86,7 +86,8 @@ def _fill(total: float, capacities: Sequence[float], bounds: Sequence[tuple[floa
     even_loads = loads_at(total / (sum(capacities) or 1))
     if math.isclose(sum(even_loads), total):
         return even_loads
-    low, high = 0.0, total / min(capacities, default=1)
+    low = 0.0
+    high = total / min(capacities, default=1)
     for _ in range(_BISECTION_STEPS):
         middle = (low + high) / 2
         low, high = (middle, high) if sum(loads_at(middle)) < total else (low, middle)

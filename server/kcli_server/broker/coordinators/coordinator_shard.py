@@ -408,7 +408,8 @@ class CoordinatorShard(Generic[C]):
             migration = None if self._migrate is None else self._migrate()
             is_relevant = None if migration is None else migration.is_own_record
             count = await load(self.partition, self.core, self._settings.load_bytes, self._clock, is_relevant)
-            self.state, self._end = ShardState.REPLAYED, self.partition.leo
+            self.state = ShardState.REPLAYED
+            self._end = self.partition.leo
             if migration is not None:
                 await migration.run(self._add_migrated)
         except Exception as e:

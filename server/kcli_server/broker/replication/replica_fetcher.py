@@ -377,7 +377,8 @@ class ReplicaFetcher:
 
     async def _find_leader_ranges(self, out_of_range: list[tuple[TopicIdPartition, Position]]) -> None:
         """Ask where the leader's logs begin and end, and continue there."""
-        ends, starts = await self._list_offsets(out_of_range, LATEST), await self._list_offsets(out_of_range, EARLIEST)
+        ends = await self._list_offsets(out_of_range, LATEST)
+        starts = await self._list_offsets(out_of_range, EARLIEST)
         for key, position in out_of_range:
             partition = self.partitions.get(key)
             if partition is None:

@@ -37,7 +37,8 @@ class DynamicBrokerConfig:
             self._configs = image.configs
             settings = broker_settings(image, self._static, self._config.node_id)
             if settings != self._settings:
-                self._settings, self._log_defaults = settings, log_defaults(settings)
+                self._log_defaults = log_defaults(settings)
+                self._settings = settings
         return self._settings
 
     def set_static(self, name: str, value: str) -> None:

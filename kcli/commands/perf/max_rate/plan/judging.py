@@ -9,7 +9,8 @@ from collections.abc import Sequence
 from kcli.commands.perf.max_rate.model import Measurement, Outcome, StepPlan
 
 # A delay grows if it rises by this share of the time that passes, and by more than the noise.
-MIN_GROWTH, NOISE_MS = 0.01, 50.0
+MIN_GROWTH = 0.01
+NOISE_MS = 50.0
 
 
 def judge(
@@ -48,6 +49,8 @@ def _keeps_growing(delays_ms: Sequence[float], measured_ms: float, noise_ms: flo
     count = len(delays_ms) // 4
     if not count:
         return False
-    first_ms, third_ms, last_ms = min(delays_ms[:count]), min(delays_ms[-2 * count : -count]), min(delays_ms[-count:])
+    first_ms = min(delays_ms[:count])
+    third_ms = min(delays_ms[-2 * count : -count])
+    last_ms = min(delays_ms[-count:])
     least_ms = max(MIN_GROWTH * measured_ms * 3 / 4, noise_ms)
     return last_ms - first_ms > least_ms and third_ms - first_ms > least_ms / 2

@@ -42,13 +42,15 @@ LOADED_PROCESS = 0.7
 # A client that uses less than this share of a processor waits for the brokers, even on a busy machine.
 WAITING_PROCESS = 0.25
 # A step whose lag grows is repeated this many times as long; while no rate is met, until it has the given length.
-STRETCH, LONG_STEP_MS = 4, 60_000.0
+STRETCH = 4
+LONG_STEP_MS = 60_000.0
 # A step shows a constant lag if it is this many times as long as the end-to-end latency: each quarter needs a fetch.
 DELAYS_PER_STEP = 5
 WARMUP_SHARE = 0.25
 MIN_OVERDUE_MS = 1000.0
 # As shares of a quota's window: how long brokers remember a burst, and how much of the quota a burst may use at once.
-QUOTA_MEMORY, QUOTA_BURST = 1.1, 0.93
+QUOTA_MEMORY = 1.1
+QUOTA_BURST = 0.93
 
 
 class Search:
@@ -62,12 +64,15 @@ class Search:
     def __init__(
         self, goal: Goal, measure: Callable[[StepPlan], Measurement], on_step: Callable[[Step], None] = lambda _: None
     ) -> None:
-        self.goal, self._measure, self._on_step = goal, measure, on_step
+        self.goal = goal
+        self._measure = measure
+        self._on_step = on_step
         self.steps: list[Step] = []
         self.confirmed: Step | None = None
         self.missed: Step | None = None
         self.lacks_producers = self.is_finished = False
-        self._producers, self._has_enough_producers = goal.min_producers, False
+        self._producers = goal.min_producers
+        self._has_enough_producers = False
         self._met_rates: list[int] = []
         self._has_quota = False
         self._ceiling: float | None = None
@@ -93,7 +98,8 @@ class Search:
 
     def _confirm(self, rate: int | None) -> bool:
         """Confirm this rate or a lower one, if that improves the result. Returns whether this very rate was met."""
-        first_rate, cuts = rate, iter(CUTS)
+        first_rate = rate
+        cuts = iter(CUTS)
         while rate and rate > (self.confirmed.plan.rate if self.confirmed else 0):
             had_quota = self._has_quota
             step = self._outlast_lag(self._run_step(Phase.CONFIRM, rate, self._producers))
@@ -138,7 +144,8 @@ class Search:
         if step.is_met:
             self._met_rates.append(step.plan.rate)
             return
-        self.missed, measurement = step, step.measurement
+        self.missed = step
+        measurement = step.measurement
         ceiling = measurement.achieved_per_s
         if step.outcome is Outcome.THROTTLED:
             ceiling = 1000 * measurement.written / max(measurement.elapsed_ms, self.goal.quota_window_ms * QUOTA_BURST)
@@ -161,7 +168,8 @@ class Search:
             if not has_gained and wider.outcome not in (Outcome.MET, Outcome.THROTTLED):
                 self._has_enough_producers = True
                 return step
-            self._producers, step = producers, wider
+            self._producers = producers
+            step = wider
         if step.outcome in (Outcome.MET, Outcome.THROTTLED):
             return step
         # The first miss ends the rise for good, so it is repeated however clear it is.
@@ -200,7 +208,8 @@ class Search:
         return step
 
     def _plan(self, phase: Phase, rate: int, producers: int) -> StepPlan:
-        goal, rest_ms = self.goal, 0.0
+        goal = self.goal
+        rest_ms = 0.0
         fitting_ms = 1000 * goal.max_records / rate
         step_ms = min(self._step_ms, max(fitting_ms / (1 + WARMUP_SHARE), goal.step_ms))
         warmup_ms = step_ms * WARMUP_SHARE
