@@ -9,7 +9,8 @@
 
 The request is YAML in the newest version's names. In it, `$v` is the version, so that each can act on something of its
 own, and `$t` what an earlier answer held at the path `topics.0.topic_id`. Records are a list of values, or
-{values: [...], codec: 1, ...} as `kcli_protocol.records.build` takes them.
+{values: [...], codec: 1, ...} as `kcli_protocol.records.build` takes them. `timestamps` gives each record its own
+timestamp, and `max_timestamp` replaces that of the header.
 
 Told is what differs from a field's default; what no two runs have in common (ports, random ids, times) has a word.
 """
@@ -31,11 +32,13 @@ from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.records import batch, body
 from kcli_protocol.records.build import build
 from tests.support.asking import KEYS, WAIT_S, Asking
+from tests.support.damage import damaged
 from tests.support.waiting import until
 
 QUESTION = re.compile(r"(\w+) ([\d-]+) (\{.*\})(?: \| (\w+)=(\S+))?")
 RANDOM = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 INNARDS = re.compile(r"Request Request\(.*? needs \w+ permission\.?")
+TIME_RANGE = re.compile(r"(?<=should be within )\[-?\d+, -?\d+\]")
 LIKELY_TIMES_MS = range(1_600_000_000_000, 4_000_000_000_000)
 MANY = range(500)  # so many groups, or partitions, have their states in every partition of a coordinator's topic
 COORDINATORS = {  # a question, and what it is answered once somebody coordinates
@@ -103,7 +106,8 @@ class Asker:
             return None
 
     def _told(self, answer: Any) -> str:
-        return plain(RANDOM.sub("<id>", _shown(answer)).replace(self._port, "<port>"))
+        text = TIME_RANGE.sub("<range>", _shown(answer))
+        return plain(RANDOM.sub("<id>", text).replace(self._port, "<port>"))
 
 
 def plain(text: str) -> str:
@@ -155,7 +159,10 @@ def _records(value: Any) -> bytes:
     fields = value if isinstance(value, dict) else {"values": value}
     values, how = fields["values"], {name: each for name, each in fields.items() if name != "values"}
     at_ms = how.pop("timestamp", 1_500_000_000_000)
-    return build([batch.Record(0, at_ms, None, str(each).encode(), ()) for each in values], **how)
+    timestamps = how.pop("timestamps", [at_ms] * len(values))
+    max_timestamp = how.pop("max_timestamp", max(timestamps))
+    records = [batch.Record(0, time, None, str(text).encode()) for time, text in zip(timestamps, values, strict=True)]
+    return damaged(build(records, **how), max_timestamp=max_timestamp)
 
 
 FROM_TEXT: dict[str, Callable[[Any], Any]] = {

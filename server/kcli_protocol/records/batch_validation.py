@@ -3,9 +3,8 @@
 A new rule needs a row in `Rule`, a line in `check_batch`, and an example of its violation in
 tests/unit/server/log/test_batch_rules.py.
 
-The header's count, last offset delta and timestamps are checked, as logs and indexes rely on them. The timestamps of
-individual records are not. `record_validation` checks the records.
-Source: KIP-98 (format), KIP-110 (zstd), KIP-937 (bounds of timestamps).
+These rules concern the header and the CRC. `record_validation` checks the records.
+Source: KIP-98 (format), KIP-110 (zstd).
 """
 
 from enum import Enum
@@ -21,11 +20,9 @@ from kcli_protocol.records.batch import (
     LENGTH_END,
     MAGIC,
     MIN_BATCH_LENGTH,
-    NO_TIMESTAMP,
     TRANSACTIONAL,
     ZSTD,
     Header,
-    RecordsRejected,
 )
 
 
@@ -74,11 +71,6 @@ class Rule(Enum):
         ErrorCode.INVALID_RECORD,
         "Invalid sequence number {head.base_sequence} in record batch with producer id {head.producer_id}.",
     )
-    IN_TIME = (
-        ErrorCode.INVALID_TIMESTAMP,
-        "Timestamp {timestamp} of message with offset {index} is out of range. The timestamp should be within"
-        " [{oldest}, {newest}]",
-    )
 
     def violation(self, **facts: object) -> Rejected:
         """The exception for a violation, whose message is made from `facts`."""
@@ -86,22 +78,18 @@ class Rule(Enum):
         return Rejected(code, text.format(**facts))
 
 
-MAX_RECORD_ERRORS = 1_000  # listed for a batch with wrong timestamps
-
-
-def check_batch(data: Buffer, largest: int, zstd: bool = True, times: tuple[int, int] | None = None) -> Header:
+def check_batch(data: Buffer, largest: int, zstd: bool = True) -> Header:
     """Check the data that a client wants to append, which must be one valid batch. Raises Rejected.
 
     largest  max.message.bytes
     zstd     whether the request's version allows zstd (Produce from version 7 on)
-    times    the oldest and the newest accepted timestamp; None: any
     """
     size = len(data)
     if size < HEADER_SIZE:
         raise Rule.WHOLE_HEADER.violation(size=size) if size else Rule.THERE.violation()
     fields = batch.header_fields(data)
     head = batch.header_of(fields)
-    _, length, _, magic, crc, attributes, delta, first_time, max_time, producer_id, epoch, sequence, count = fields
+    _, length, _, magic, crc, attributes, delta, _, _, producer_id, epoch, sequence, count = fields
     if magic != MAGIC:
         raise Rule.MAGIC_2.violation(head=head)
     if length != size - LENGTH_END:
@@ -117,8 +105,6 @@ def check_batch(data: Buffer, largest: int, zstd: bool = True, times: tuple[int,
         _check_attributes(head, zstd)
     if producer_id >= 0 and (epoch < 0 or sequence < 0):
         raise (Rule.PRODUCERS_HAVE_AN_EPOCH if epoch < 0 else Rule.PRODUCERS_COUNT).violation(head=head)
-    if times is not None and (first_time < times[0] or max_time > times[1]):
-        _check_times(head, *times)
     return head
 
 
@@ -132,21 +118,3 @@ def _check_attributes(head: Header, zstd: bool) -> None:
         raise Rule.NO_CONTROL_RECORDS.violation()
     if attributes & TRANSACTIONAL and head.producer_id < 0:
         raise Rule.TRANSACTIONS_HAVE_A_PRODUCER.violation()
-
-
-def _check_times(head: Header, oldest: int, newest: int) -> None:
-    """Check the timestamps in the header: the first and the largest one."""
-    first = head.base_timestamp
-    latest = head.max_timestamp
-    early = first < oldest and first != NO_TIMESTAMP
-    late = latest > newest and latest != NO_TIMESTAMP
-    if not (early or late):
-        return
-    if first == latest:
-        wrong = range(min(head.count, MAX_RECORD_ERRORS))
-        timestamp = first
-    else:  # the header does not say which record has the largest timestamp; it is usually the last one
-        wrong, timestamp = (range(1), first) if early else (range(head.count - 1, head.count), latest)
-    code, text = Rule.IN_TIME.value
-    errors = [(at, text.format(timestamp=timestamp, index=at, oldest=oldest, newest=newest)) for at in wrong]
-    raise RecordsRejected(code, "One or more records have been rejected due to invalid timestamp", tuple(errors))

@@ -25,7 +25,9 @@ from kcli_protocol.records.batch import (
 )
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
-_ATTRIBUTES_AT, _MAX_TIMESTAMP_AT, _CRC_AT = 21, 35, 17
+_CRC_AT = 17
+_ATTRIBUTES_AT = 21
+_MAX_TIMESTAMP_AT = 35
 MAX_OFFSET_DELTA = 0x7FFFFFFF
 
 
@@ -85,9 +87,11 @@ def rebuild(
     delete_horizon_ms  None: the batch keeps its delete horizon, if it has one
     """
     remaining = list(records)
-    base_timestamp, attributes = head.base_timestamp, head.attributes
+    base_timestamp = head.base_timestamp
+    attributes = head.attributes
     if delete_horizon_ms is not None:
-        base_timestamp, attributes = delete_horizon_ms, attributes | DELETE_HORIZON
+        base_timestamp = delete_horizon_ms
+        attributes |= DELETE_HORIZON
     data = bytearray()
     for offset, timestamp, key, value, headers in remaining:
         # With LogAppendTime every record has the batch's time, and its own delta is not known any more.
@@ -111,7 +115,8 @@ def cut(head: Header, records: Iterable[Record], start: int, end: int) -> bytes:
 
 def empty(start: int, end: int, leader_epoch: int) -> bytes:
     """A batch without records and timestamps that takes up the offsets from `start` up to `end` (exclusive)."""
-    no_time, no_producer = (batch.NO_TIMESTAMP,) * 2, (batch.NO_PRODUCER_ID, -1, -1)
+    no_time = (batch.NO_TIMESTAMP,) * 2
+    no_producer = (batch.NO_PRODUCER_ID, -1, -1)
     return assemble(Header(start, 0, leader_epoch, MAGIC, 0, 0, end - 1 - start, *no_time, *no_producer, 0), b"")
 
 
@@ -128,7 +133,7 @@ def recompress(
 ) -> bytes:
     """The first batch of `buf` with another compression.
 
-    Raises Rejected(CORRUPT_MESSAGE); TooMuch: it holds more than `limit` bytes.
+    Raises Rejected(CORRUPT_MESSAGE); TooLarge: it holds more than `limit` bytes.
     """
     head = batch.header(buf)
     plain = compression.decompress(head.codec, memoryview(buf)[HEADER_SIZE : head.size], limit)
@@ -147,9 +152,10 @@ def restamp_append_time(buf: bytearray | memoryview, timestamp_ms: int, at: int 
     struct.pack_into(">I", buf, at + _CRC_AT, batch.crc32c(memoryview(buf)[at + CRC_FROM : at + head.size]))
 
 
-def restamp_create_time(buf: bytearray | memoryview) -> None:
-    """Change a batch from LogAppendTime to the timestamps of its producer, in place."""
+def restamp_create_time(buf: bytearray | memoryview, max_timestamp: int) -> None:
+    """Change a batch to CreateTime in place, with this as the largest timestamp of its records."""
     struct.pack_into(">h", buf, _ATTRIBUTES_AT, batch.header(buf).attributes & ~APPEND_TIME)
+    struct.pack_into(">q", buf, _MAX_TIMESTAMP_AT, max_timestamp)
     struct.pack_into(">I", buf, _CRC_AT, batch.crc32c(memoryview(buf)[CRC_FROM:]))
 
 

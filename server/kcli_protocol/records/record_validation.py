@@ -2,51 +2,82 @@
 
 A malformed record would stop every consumer of the partition for ever, so it must not be stored. Kafka does not check
 the offsets of uncompressed records; here they must be consecutive in every batch.
-Source: KIP-98 (format), KIP-467 (errors of single records).
+Source: KIP-98 (format), KIP-467 (errors of single records), KIP-937 (range of timestamps).
 """
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import body, fast_reader
-from kcli_protocol.records.batch import HEADER_SIZE, Header, RecordsRejected
+from kcli_protocol.records.batch import HEADER_SIZE, NO_TIMESTAMP, Header, RecordsRejected
 
 SHOWN = 3
 MAX_ERRORS = 1_000  # of individual records in a response
 KEYLESS = "Compacted topic cannot accept message without key"  # Kafka adds the partition
+MAX_TIMESTAMP = (1 << 63) - 1
+
+TimeRange = tuple[int, int]  # the oldest and the newest timestamp that a topic accepts
+ANY_TIME: TimeRange = (-MAX_TIMESTAMP - 1, MAX_TIMESTAMP)
 
 
-def check_records(data: Buffer, head: Header, keyed: bool = False) -> None:
-    """Check all records of a batch. Raises RecordsRejected(INVALID_RECORD).
+def check_records(data: Buffer, head: Header, keyed: bool = False, times: TimeRange = ANY_TIME) -> int:
+    """Check all records of a batch, and return their largest timestamp.
 
     data    the batch with its header, uncompressed
     keyed   whether each record must have a key, as in compacted topics
+    raises  RecordsRejected: INVALID_RECORD, INVALID_TIMESTAMP
     """
     reader, reader_errors = fast_reader.batch_reader()
     offset = head.base_offset
+    max_timestamp = NO_TIMESTAMP
     try:
         for record in reader(data):
             if record.offset != offset or (keyed and record.key is None):
                 break
             offset += 1
+            if record.timestamp == max_timestamp:  # most records of a batch are from the same millisecond
+                continue
+            timestamp = record.timestamp
+            if timestamp is None or timestamp == NO_TIMESTAMP:
+                continue
+            if not times[0] <= timestamp <= times[1]:
+                break
+            if timestamp > max_timestamp:
+                max_timestamp = timestamp
         else:
-            return
+            return max_timestamp
     except reader_errors:
-        pass  # `_errors` takes ten times as long, and finds out what is wrong
-    _reject_records(bytes(data[HEADER_SIZE:]), head, keyed)
+        pass  # the next check finds out what is wrong
+    return _check_in_detail(bytes(data[HEADER_SIZE:]), head, keyed, times)
 
 
-def _reject_records(data: bytes, head: Header, keyed: bool) -> None:
-    errors, total = _errors(data, head, keyed)
-    # The compiled reader cannot decode header names that are not UTF-8, and its offsets wrap around beyond 64 bits.
-    if not total:
-        return
-    shown = ", ".join(f"RecordError(batchIndex={index}, message='{message}')" for index, message in errors[:SHOWN])
-    raise RecordsRejected(
-        ErrorCode.INVALID_RECORD,
-        f"One or more records have been rejected due to {total} record errors in total,"
-        f" and only showing the first three errors at most: [{shown}]",
-        tuple(errors),
-    )
+def _check_in_detail(data: bytes, head: Header, keyed: bool, times: TimeRange) -> int:
+    """The same check with an error for each record, which takes ten times as long.
+
+    It may find none: the compiled reader fails on header names that are not UTF-8, and its numbers wrap around.
+    """
+    errors = _RecordErrors()
+    oldest, newest = times
+    max_timestamp = NO_TIMESTAMP
+    index = -1
+    try:
+        for index, record in enumerate(body.records(data, head)):
+            if record.offset != head.base_offset + index:
+                errors.add(index, "Its offset does not follow that of the record before.")
+            elif keyed and record.key is None:
+                errors.add(index, KEYLESS)
+            elif record.timestamp != NO_TIMESTAMP and not oldest <= record.timestamp <= min(newest, MAX_TIMESTAMP):
+                errors.has_invalid_timestamp = True
+                errors.add(
+                    index,
+                    f"Timestamp {record.timestamp} of message with offset {record.offset} is out of range."
+                    f" The timestamp should be within [{oldest}, {newest}]",
+                )
+            max_timestamp = max(max_timestamp, record.timestamp)
+    except Rejected as e:
+        errors.add(min(index + 1, head.count - 1), e.message or e.code.name)
+    if errors.count:
+        raise errors.rejection()
+    return max_timestamp
 
 
 def check_record_sizes(data: Buffer, max_bytes: int) -> None:
@@ -63,23 +94,27 @@ def check_record_sizes(data: Buffer, max_bytes: int) -> None:
         at += size
 
 
-def _errors(data: bytes, head: Header, keyed: bool) -> tuple[list[tuple[int, str]], int]:
-    """The first errors, as (index in the batch, message), and the number of all."""
-    errors: list[tuple[int, str]] = []
-    index = -1
-    total = 0
-    try:
-        for index, record in enumerate(body.records(data, head)):
-            if record.offset != head.base_offset + index:
-                error = "Its offset does not follow that of the record before."
-            elif keyed and record.key is None:
-                error = KEYLESS
-            else:
-                continue
-            total += 1
-            if total <= MAX_ERRORS:
-                errors.append((index, error))
-    except Rejected as e:
-        total += 1
-        errors.append((min(index + 1, head.count - 1), e.message or e.code.name))
-    return errors, total
+class _RecordErrors:
+    """The errors of a batch's records. All are counted, and the first MAX_ERRORS are listed in the response."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self.has_invalid_timestamp = False
+        self._listed: list[tuple[int, str]] = []
+
+    def add(self, index: int, message: str) -> None:
+        self.count += 1
+        if self.count <= MAX_ERRORS:
+            self._listed.append((index, message))
+
+    def rejection(self) -> RecordsRejected:
+        listed = tuple(self._listed)
+        if self.has_invalid_timestamp:
+            summary = "One or more records have been rejected due to invalid timestamp"
+            return RecordsRejected(ErrorCode.INVALID_TIMESTAMP, summary, listed)
+        shown = ", ".join(f"RecordError(batchIndex={index}, message='{message}')" for index, message in listed[:SHOWN])
+        summary = (
+            f"One or more records have been rejected due to {self.count} record errors in total,"
+            f" and only showing the first three errors at most: [{shown}]"
+        )
+        return RecordsRejected(ErrorCode.INVALID_RECORD, summary, listed)

@@ -11,6 +11,7 @@ from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, build, compression, fast_reader, record_validation
 from kcli_protocol.records.batch import HEADER_SIZE, Header
+from kcli_protocol.records.record_validation import TimeRange
 from kcli_protocol.values import value_class
 from kcli_server.ports import Disk
 
@@ -34,6 +35,7 @@ class ExaminedBatch(NamedTuple):
 
     demands: BatchRequirements
     data: bytes | None
+    max_timestamp: int  # of its records
 
 
 @final
@@ -43,19 +45,21 @@ class ExamineBatch:
 
     data: bytes
     demands: BatchRequirements
+    times: TimeRange  # when the batch arrived; not among the requirements, because it moves with the clock
 
     def steps(self, disk: Disk) -> Iterator[ExaminedBatch]:
-        """Decompress the batch and check all its records. Raises Rejected(INVALID_RECORD)."""
+        """Decompress the batch and check all its records. Raises Rejected."""
         head = batch.header(self.data)
         (keyed, max_record_bytes, codec, level) = self.demands
         try:
             plain = decompressed(self.data, head, compression.MAX_DECOMPRESSED_BYTES)
         except compression.TooLarge as e:
             raise _as_invalid(e) from e
-        record_validation.check_records(plain, head, keyed)
+        max_timestamp = record_validation.check_records(plain, head, keyed, self.times)
         if max_record_bytes is not None:
             record_validation.check_record_sizes(plain, max_record_bytes)
-        yield ExaminedBatch(self.demands, None if codec is None else build.recompress(self.data, codec, level))
+        recompressed = None if codec is None else build.recompress(self.data, codec, level)
+        yield ExaminedBatch(self.demands, recompressed, max_timestamp)
 
 
 def decompressed(data: Buffer, head: Header, max_bytes: int) -> bytes:

@@ -11,6 +11,7 @@ from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, batch_validation, build, compression, record_validation
 from kcli_protocol.records.batch import APPEND_TIME, CODEC_MASK, Header
+from kcli_protocol.records.record_validation import ANY_TIME, TimeRange
 from kcli_server.log.batch_examination import BatchRequirements, ExamineBatch, ExaminedBatch, decompressed
 from kcli_server.model.log_settings import ARRAY_MAX, LogSettings
 
@@ -49,34 +50,44 @@ class BatchValidator:
 
         If that would take too long, return the job for a worker process, whose result is `examined` in the next call.
         """
-        times = None if self.append_time else (timestamp_ms - self._before_max_ms, timestamp_ms + self._after_max_ms)
-        head = batch_validation.check_batch(data, self._max_message_bytes, zstd, times)
+        head = batch_validation.check_batch(data, self._max_message_bytes, zstd)
         attributes = head.attributes
         size = len(data)
+        if self.append_time:
+            times = ANY_TIME
+        else:
+            times = timestamp_ms - self._before_max_ms, timestamp_ms + self._after_max_ms
         try:
             if examined is not None and examined.demands == self._requirements(head):
+                max_timestamp = examined.max_timestamp
                 if examined.data is not None:
                     data = examined.data
-                    head = batch.header(examined.data)
+                    head = batch.header(data)
                     self._check_size(head.size)
             elif head.count > MAX_RECORDS or (size > MAX_RECODED_BYTES and self._needs_recompression(head)):
-                return self._examination(data, head)
+                return self._examination(data, head, times)
             elif attributes & CODEC_MASK:
-                self._check_compressed_records(data, head)
+                max_timestamp = self._check_compressed_records(data, head, times)
             else:
-                record_validation.check_records(data, head, self._compacted)
-            if size <= self._max_unchanged_bytes and not attributes & APPEND_TIME:
+                max_timestamp = record_validation.check_records(data, head, self._compacted, times)
+            # Lookups by time and retention rely on the header, where some clients leave this field unset.
+            if max_timestamp != head.max_timestamp or attributes & APPEND_TIME:
+                data = writable(data)
+                build.restamp_create_time(data, max_timestamp)
+                head = batch.header(data)
+            if size <= self._max_unchanged_bytes:
                 return data, head
             return self._as_stored(data, head, timestamp_ms, MAX_RECODED_BYTES)
         except compression.TooLarge:
-            return self._examination(data, head)
+            return self._examination(data, head, times)
 
-    def _check_compressed_records(self, data: Buffer, head: Header) -> None:
-        """Raises Rejected(INVALID_RECORD); TooLarge if that would take too long."""
+    def _check_compressed_records(self, data: Buffer, head: Header, times: TimeRange) -> int:
+        """Returns their largest timestamp. Raises Rejected; TooLarge if the check would take too long."""
         plain = decompressed(data, head, MAX_BYTES)
-        record_validation.check_records(plain, head, self._compacted)
+        max_timestamp = record_validation.check_records(plain, head, self._compacted, times)
         if self._max_record_bytes is not None:
             record_validation.check_record_sizes(plain, self._max_record_bytes)
+        return max_timestamp
 
     def validate_own_batch(self, data: Buffer, timestamp_ms: int) -> tuple[Buffer, Header]:
         """The same for a batch of a coordinator, whose records are not checked."""
@@ -95,8 +106,8 @@ class BatchValidator:
         # As in Apache Kafka, only compressed batches have a limit for their records.
         return BatchRequirements(self._compacted, self._max_record_bytes if head.codec else None, codec, level)
 
-    def _examination(self, data: Buffer, head: Header) -> ExamineBatch:
-        return ExamineBatch(bytes(data), self._requirements(head))
+    def _examination(self, data: Buffer, head: Header, times: TimeRange) -> ExamineBatch:
+        return ExamineBatch(bytes(data), self._requirements(head), times)
 
     def _check_size(self, size: int) -> None:
         limit = self._max_message_bytes
@@ -115,12 +126,9 @@ class BatchValidator:
             data = build.recompress(data, self._codec, self._level, max_bytes)
             self._check_size(len(data))
             head = batch.header(data)
-        if self.append_time or head.attributes & APPEND_TIME:
+        if self.append_time:
             data = writable(data)
-            if self.append_time:
-                build.restamp_append_time(data, timestamp_ms)
-            else:
-                build.restamp_create_time(data)
+            build.restamp_append_time(data, timestamp_ms)
             head = batch.header(data)
         if len(data) > self._segment_bytes:
             raise Rejected(

@@ -137,37 +137,6 @@ def test_zstd_needs_a_newer_version_of_the_request() -> None:
     assert code(plain(codec=batch.ZSTD)) is ErrorCode.NONE
 
 
-@pytest.mark.parametrize(
-    ("timestamps", "sound"),
-    [
-        ((NOW, NOW + 10), True),
-        ((NOW - 20, NOW), True),
-        ((NOW, NOW + 11), False),
-        ((NOW - 21, NOW), False),
-        ((-1, -1), True),
-    ],
-)
-def test_timestamps_must_be_within_the_allowed_range(timestamps: tuple[int, int], sound: bool) -> None:
-    """KIP-937: message.timestamp.before.max.ms and message.timestamp.after.max.ms."""
-    data = build.build([Record(0, t, None, None) for t in timestamps])
-    if sound:
-        batch_validation.check_batch(data, LIMIT, times=(NOW - 20, NOW + 10))
-    else:
-        with pytest.raises(batch.RecordsRejected) as refused:
-            batch_validation.check_batch(data, LIMIT, times=(NOW - 20, NOW + 10))
-        assert refused.value.code is ErrorCode.INVALID_TIMESTAMP
-        assert [at for at, _ in refused.value.record_errors] == [int(timestamps[0] == NOW)]
-
-
-def test_records_with_the_same_wrong_timestamp_have_an_error_each() -> None:
-    """A producer takes those that are not named for part of a batch that another one has spoilt."""
-    data = build.build([Record(0, NOW - 30, None, None)] * 2)
-    with pytest.raises(batch.RecordsRejected) as refused:
-        batch_validation.check_batch(data, LIMIT, times=(NOW - 20, NOW + 10))
-    text = f"Timestamp {NOW - 30} of message with offset %d is out of range. The timestamp should be within [%d, %d]"
-    assert refused.value.record_errors == tuple((at, text % (at, NOW - 20, NOW + 10)) for at in (0, 1))
-
-
 def test_stamp_changes_only_base_offset_and_leader_epoch() -> None:
     data = plain()
     before = batch.header(data)

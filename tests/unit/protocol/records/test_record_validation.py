@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from kcli_protocol.errors import Rejected
+from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import HEADER_SIZE, Record, RecordsRejected
-from kcli_protocol.records.record_validation import check_records
+from kcli_protocol.records.record_validation import MAX_ERRORS, MAX_TIMESTAMP, check_records
 from tests.support.damage import damaged
 from tests.support.thorough import seeds
 
@@ -57,6 +57,47 @@ def test_a_compacted_topic_needs_keys() -> None:
     data = build.build([Record(0, NOW, key, b"v") for key in (b"k", None, b"", None)])
     assert errors(data, keyed=True) == [1, 3]
     assert errors(data) == []
+
+
+def check_timestamps(timestamps, header_name="name"):
+    data = build.build([Record(0, timestamp, None, None, ((header_name, b""),)) for timestamp in timestamps])
+    return check_records(data, batch.header(data), times=(NOW - 20, NOW + 10))
+
+
+@pytest.mark.parametrize("header_name", ["name", "\udcff"], ids=["compiled reader", "own reader"])
+@pytest.mark.parametrize("timestamps", [(NOW, NOW + 10, NOW), (NOW - 20, NOW), (-1, -1), (NOW, -1), (-1, NOW)])
+def test_the_largest_timestamp_of_accepted_records_is_returned(timestamps, header_name):
+    assert check_timestamps(timestamps, header_name) == max(timestamps)
+
+
+@pytest.mark.parametrize(
+    ("timestamps", "rejected"),
+    [
+        ((NOW, NOW + 11), [1]),
+        ((NOW - 21, NOW), [0]),
+        ((NOW, NOW - 21, NOW), [1]),  # the header has neither the smallest timestamp
+        ((NOW, NOW + 11, NOW), [1]),  # nor the position of the largest
+        ((NOW - 30, NOW - 30), [0, 1]),
+        ((-1, 0), [1]),
+        ((0,) * (MAX_ERRORS + 1), range(MAX_ERRORS)),
+    ],
+)
+def test_each_record_with_a_timestamp_out_of_range_has_an_error(timestamps, rejected):
+    """KIP-937: message.timestamp.before.max.ms and message.timestamp.after.max.ms."""
+    with pytest.raises(RecordsRejected) as rejection:
+        check_timestamps(timestamps)
+    message = "Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]"
+    assert rejection.value.code is ErrorCode.INVALID_TIMESTAMP
+    assert rejection.value.record_errors == tuple(
+        (index, message % (timestamps[index], index, NOW - 20, NOW + 10)) for index in rejected
+    )
+
+
+def test_a_timestamp_that_does_not_fit_into_the_header_is_rejected():
+    data = build.build([Record(0, timestamp, None, None) for timestamp in (0, 1)])
+    data = damaged(data, base_timestamp=MAX_TIMESTAMP)
+    with pytest.raises(RecordsRejected, match="invalid timestamp"):
+        check_records(data, batch.header(data), times=(NOW - MAX_TIMESTAMP, NOW + MAX_TIMESTAMP))
 
 
 def test_header_names_need_not_be_utf8() -> None:

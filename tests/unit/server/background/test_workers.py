@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records.batch import Record, RecordsRejected
 from kcli_protocol.records.build import build
+from kcli_protocol.records.record_validation import ANY_TIME
 from kcli_server.background.workers import SystemWorkers
 from kcli_server.log.batch_examination import BatchRequirements, ExamineBatch, ExaminedBatch
 from kcli_server.log.os_disk import OsDisk
@@ -72,11 +73,11 @@ def test_exceptions_of_a_job_are_passed_on() -> None:
 def test_errors_of_individual_records_are_passed_on_completely() -> None:
     data = build([Record(0, 0, key, b"") for key in (b"k", None)])
     (_, refusal), (found, _) = run(
-        ExamineBatch(data, BatchRequirements(True, None, None, None)), ExamineBatch(data, SAME)
+        ExamineBatch(data, BatchRequirements(True, None, None, None), ANY_TIME), ExamineBatch(data, SAME, ANY_TIME)
     )
     assert isinstance(refusal, RecordsRejected)
     assert refusal.record_errors == ((1, "Compacted topic cannot accept message without key"),)
-    assert found == [ExaminedBatch(SAME, None)]
+    assert found == [ExaminedBatch(SAME, None, max_timestamp=0)]
 
 
 def test_a_stopped_job_calls_no_callback() -> None:

@@ -57,7 +57,6 @@ EXAMPLES: dict[Rule, Callable[[], bytes | bytearray]] = {
     Rule.TRANSACTIONS_HAVE_A_PRODUCER: lambda: build.build([Record(0, NOW, None, b"v")], transactional=True),
     Rule.PRODUCERS_HAVE_AN_EPOCH: lambda: patched(EPOCH, ">h", -1),
     Rule.PRODUCERS_COUNT: lambda: patched(SEQUENCE, ">i", -1),
-    Rule.IN_TIME: lambda: good(time=NOW + BOUND_MS + 1),
 }
 
 
@@ -77,9 +76,8 @@ def test_a_batch_that_breaks_a_rule_is_rejected_with_its_message(rule: Rule) -> 
     with pytest.raises(Rejected) as refused:
         leader().stage(bytearray(EXAMPLES[rule]()), 0, NOW, zstd=rule is not Rule.ZSTD_SINCE_VERSION_7)
     code, text = rule.value
-    errors = getattr(refused.value, "record_errors", ((0, refused.value.message),))[0][1]
     assert refused.value.code is code
-    assert errors.startswith(text.partition("{")[0])
+    assert refused.value.message.startswith(text.partition("{")[0])
 
 
 @pytest.mark.parametrize("data", [good(), good(time=NOW - BOUND_MS), good(codec=ZSTD)])

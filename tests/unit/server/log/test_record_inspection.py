@@ -3,9 +3,11 @@
 import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.records import build
+from kcli_protocol.records import batch, build
 from kcli_protocol.records.batch import GZIP, LZ4, NONE, SNAPPY, ZSTD, Record
-from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS
+from kcli_server.log.batch_examination import ExamineBatch
+from kcli_server.log.batch_validator import MAX_BYTES, MAX_RECORDS, BatchValidator
+from kcli_server.model.log_settings import LogSettings
 from tests.support.damage import damaged
 from tests.support.logs import NOW, new_disk, open_log
 
@@ -39,3 +41,37 @@ def test_a_worker_process_finds_the_malformed_record_of_a_large_batch(count, val
     examination = log.stage(malformed, 0, NOW)
     with pytest.raises(Rejected, match=f"batchIndex={count - 1}"):
         list(examination.steps(new_disk()))
+
+
+def as_stored(data, **configs):
+    """Validate a batch, with the work of a worker process if it needs one."""
+    validator = BatchValidator(LogSettings(**configs))
+    result = validator.validate_client_batch(data, NOW, zstd=True, examined=None)
+    if isinstance(result, ExamineBatch):
+        (examined,) = result.steps(new_disk())
+        result = validator.validate_client_batch(data, NOW + 1000, zstd=True, examined=examined)
+    stored, head = result
+    assert batch.verify(stored) == head
+    return head
+
+
+def with_second_timestamp(timestamp, count, codec):
+    timestamps = [NOW, timestamp, *[NOW] * (count - 2)]
+    return build.build([Record(0, time, None, b"v") for time in timestamps], codec=codec)
+
+
+@pytest.mark.parametrize("count", [3, MAX_RECORDS + 1])
+@pytest.mark.parametrize(("codec", "compression_type"), [(NONE, "producer"), (ZSTD, "producer"), (NONE, "lz4")])
+@pytest.mark.parametrize("in_header", [-1, NOW, 2 * NOW])
+def test_the_header_gets_the_largest_timestamp_of_the_records(count, codec, compression_type, in_header):
+    data = damaged(with_second_timestamp(NOW + 7, count, codec), max_timestamp=in_header)
+    assert as_stored(data, compression_type=compression_type).max_timestamp == NOW + 7
+
+
+@pytest.mark.parametrize("count", [3, MAX_RECORDS + 1])
+@pytest.mark.parametrize("codec", [NONE, ZSTD])
+def test_an_old_record_between_new_ones_is_rejected(count, codec):
+    with pytest.raises(Rejected) as rejection:
+        as_stored(with_second_timestamp(NOW - 51, count, codec), message_timestamp_before_max_ms=50)
+    assert rejection.value.code is ErrorCode.INVALID_TIMESTAMP
+    assert [index for index, _ in rejection.value.record_errors] == [1]
