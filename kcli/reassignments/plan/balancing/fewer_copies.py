@@ -26,6 +26,10 @@ _STEPS_PER_SINGLE_MOVE = 3
 _FIRST_TEMPERATURE = 0.3
 _LAST_TEMPERATURE = 0.18
 _STEPS_PER_ADJUSTMENT = 100
+# With few replicas the good assignments are far apart, and it takes a hotter start to get from one to the next. With
+# many, that wastes steps.
+_FEW_REPLICAS = 60
+_FIRST_TEMPERATURE_FOR_FEW = 0.6
 # A load beyond its bound costs this many times its bytes. The penalty rises slowly outside, and falls quickly inside.
 _LEAST_PENALTY = 0.5
 _HIGHEST_PENALTY = 15.0
@@ -149,9 +153,10 @@ class _Annealing:
     def _anneal(self, steps: int) -> None:
         penalty = _LEAST_PENALTY
         adjustments = steps // _STEPS_PER_ADJUSTMENT
+        first_temperature = _FIRST_TEMPERATURE_FOR_FEW if len(self._slots) <= _FEW_REPLICAS else _FIRST_TEMPERATURE
         for adjustment in range(adjustments):
-            cooling = (_LAST_TEMPERATURE / _FIRST_TEMPERATURE) ** (adjustment / adjustments)
-            temperature = self._average_copy * _FIRST_TEMPERATURE * cooling
+            cooling = (_LAST_TEMPERATURE / first_temperature) ** (adjustment / adjustments)
+            temperature = self._average_copy * first_temperature * cooling
             penalty *= _PENALTY_RISE if self._excess > _ROUNDING else 1 / _PENALTY_FALL
             penalty = min(max(penalty, _LEAST_PENALTY), _HIGHEST_PENALTY)
             for step in range(_STEPS_PER_ADJUSTMENT):
