@@ -18,6 +18,11 @@ def wipe(host: Host) -> None:
     host.sh("kill -9 $(pgrep -f [k]eeper.py); kill -9 $(pgrep -f [k]cli_server); rm -r /var/lib/kafka /root/.local")
 
 
+def wait_for_two_live_brokers(admin: Host, bootstrap: str) -> None:
+    alive = f"kcli cluster list-endpoints --bootstrap-server {bootstrap} | grep -c unfenced"
+    until(lambda: admin.run(alive).stdout == "2\n", 60, "the cluster to know that the third broker is dead")
+
+
 def test_a_lost_controller_is_replaced_by_a_new_host(tmp_path: Path) -> None:
     with network(["h1", "h2", "h3", "h4"], tmp_path) as hosts:
         admin, remaining = hosts.admin, "h1:9092,h2:9092"
@@ -65,6 +70,7 @@ def test_a_lost_controller_is_replaced_by_a_machine_with_its_name(tmp_path: Path
         write(admin, first, "orders")
         wipe(hosts[lost])
         if quorum == "static":  # the next active controller has no information about the lost one
+            wait_for_two_live_brokers(admin, first)
             admin.sh(f"kcli reassign set-rf --bootstrap-server {first} --topic orders 2 --execute --yes")
             admin.sh(f"kcli hosts drain {lost} --yes")
             refused = admin.run(f"kcli hosts remove {lost} --yes")
@@ -75,7 +81,6 @@ def test_a_lost_controller_is_replaced_by_a_machine_with_its_name(tmp_path: Path
         assert "Nothing to change." in admin.sh("kcli hosts up")
         hosts[first.split(":")[0]].end()  # there is a majority only if the new machine votes
         remaining = f"{second},{lost}:9092"
-        alive = f"kcli cluster list-endpoints --bootstrap-server {remaining} | grep -c unfenced"
-        until(lambda: admin.run(alive).stdout == "2\n", 60, f"the cluster to know that {first} is dead")
+        wait_for_two_live_brokers(admin, remaining)
         admin.sh(f"kcli topics --bootstrap-server {remaining} --create --topic more")
         assert count(admin, remaining, "orders") == RECORDS
