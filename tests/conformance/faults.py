@@ -77,7 +77,8 @@ def random_faults(bench: Bench) -> str:
 def _write_and_read_with_librdkafka(cluster: Cluster) -> None:
     """An idempotent producer goes on until leaders have changed several times; a group must read each record."""
     settings = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
-    producer = Producer(settings | {"enable.idempotence": True})
+    # With more requests in flight, librdkafka may retry a stored batch under a new epoch, which duplicates it.
+    producer = Producer(settings | {"enable.idempotence": True, "max.in.flight": 1})
     consumer = Consumer(settings | {"group.id": "numbers", "auto.offset.reset": "earliest"})
     consumer.subscribe(["numbers"])
     written, read, errors = list[bytes](), set[bytes](), list[Any]()
@@ -97,7 +98,13 @@ def _write_and_read_with_librdkafka(cluster: Cluster) -> None:
     until(is_done, END_S, "the group to read all records")
     consumer.close()
     assert (producer.flush(END_S), errors) == (0, []), errors
-    in_logs = sum(len(consume(cluster.bootstrap, "numbers", partition=index)) for index in range(3))
+
+    def complete_count() -> int | None:
+        """None while a new leader's high watermark is behind, so that its partition seems to end early."""
+        records = [record for index in range(3) for record in consume(cluster.bootstrap, "numbers", partition=index)]
+        return len(records) if {record.value for record in records} == set(written) else None
+
+    in_logs = until(complete_count, END_S, "all records in the logs")
     assert in_logs == len(written), f"{len(written)} records were written, and the logs have {in_logs}"
 
 
