@@ -11,24 +11,30 @@ from tests.support.browser import launch, open_tab
 from tests.support.monitor_page import running_monitor
 from tests.support.pages import ROOT
 from tests.support.shell import Shell, temporary_shell
+from tests.support.waiting import until
 
 PICTURES = ROOT / "docs" / "pictures"
 ORDERS = 3000
 # Records a second, each for one minute: the charts show at least five.
 RATES = (400, 900, 1500, 700, 1000)
 
+KILL = "kcli cluster kill 2"
 SESSION = (
     "kcli topics list --sizes",
     "kcli consume orders --key 1042 --newest 1",
     "kcli lag billing",
-    "kcli cluster kill 2",
+    KILL,
     "kcli topics describe orders",
     "kcli doctor brokers",
 )
 COLUMNS = 80
 # In pixels, for a font of 14.
-LINE_HEIGHT, CHARACTER_WIDTH, MARGIN = 19, 8.5, 16
-COMMAND_COLOUR, OUTPUT_COLOUR, ALARM_COLOUR = "#7ee787", "#e6edf3", "#ff7b72"
+LINE_HEIGHT = 19
+CHARACTER_WIDTH = 8.5
+MARGIN = 16
+COMMAND_COLOUR = "#7ee787"
+OUTPUT_COLOUR = "#e6edf3"
+ALARM_COLOUR = "#ff7b72"
 
 
 def fill(shell: Shell) -> None:
@@ -65,6 +71,8 @@ def picture_of_a_terminal(shell: Shell) -> None:
         # script(1) gives the command a terminal. The doctor exits with 2 for its findings.
         on_terminal = f"COLUMNS={COLUMNS} TERM=xterm NO_COLOR= script -qec {shlex.quote(command)} /dev/null < /dev/null"
         lines += [f"$ {command}", *shell.output(f"{on_terminal} || [ $? = 2 ]").splitlines(), ""]
+        if command == KILL:
+            until(lambda: shell.output("kcli topics --describe --under-replicated-partitions"), 60, "the ISR to shrink")
     (PICTURES / "terminal.svg").write_text(terminal_svg(lines[:-1]))
 
 
