@@ -418,7 +418,7 @@ MUTANTS = (
         "                self._retry_later(ending, partitions)\n            return\n",
         "                pass\n            return\n",
         "a transaction hangs where a leader did not answer when its marker came",
-        seed=52,
+        seed=2,
     ),
     Mutant(
         "overdue-transactions-stay-open",
@@ -427,7 +427,7 @@ MUTANTS = (
         "return is_misplaced or txn.is_timed_out(timestamp_ms)",
         "return is_misplaced",
         "what a copier left open holds up readers for ever",
-        seed=9,
+        seed=0,
     ),
     Mutant(
         "aborted-transactions-not-told",

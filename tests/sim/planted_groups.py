@@ -8,7 +8,7 @@ GROUP_BUGS = (
         "return self._result() if self.shard.all_committed() else self._wait_for_result()",
         "return self._result()",
         "the coordinator dies with the only copy of a commit, and the next member reads records again",
-        30,
+        25,
     ),
     (
         "generations-do-not-wait-for-their-members",
@@ -61,6 +61,6 @@ GROUP_BUGS = (
         "if self.state is not ShardState.REPLAYED:",
         "if True:",
         "two partitions wait for one another, and their groups have no coordinator",
-        29,
+        7,
     ),
 )
