@@ -494,7 +494,7 @@ PLANNING = (
         old="if not order.blocked:",
         new="if True:",
         harm="balance makes a plan that is rejected",
-        tests=(f"{HARD_RULE_TESTS}::test_a_balance_of_nearly_full_directories_keeps_the_limit_on_its_way",),
+        tests=(f"{HARD_RULE_TESTS}::test_a_balance_searches_again_if_its_first_result_has_no_safe_order",),
     ),
     GuardBug(
         name="a-balance-moves-partitions-with-dead-replicas",

@@ -258,3 +258,13 @@ def test_a_balance_of_nearly_full_directories_keeps_the_limit_on_its_way(seed):
     max_disk = 1.15 * sum(stored) / (5 * capacity)
     layout = layout.with_policy(max_disk=max_disk)
     assert highest_fill(layout, balance(layout)) <= max_disk
+
+
+def test_a_balance_searches_again_if_its_first_result_has_no_safe_order():
+    brokers = "034 024 042 142 412 342 102 130 321 024 142 142 130 321 204 401"
+    sizes_gb = [35, 15, 25, 30, 10, 10, 40, 40, 15, 25, 30, 15, 30, 20, 45, 45]
+    rates_mb = [8, 4, 3, 6, 1, 1, 2, 3, 9, 6, 8, 2, 2, 3, 9, 6]
+    layout = cluster(".....", [tuple(map(int, row)) for row in brokers.split()], [size * GB for size in sizes_gb])
+    layout = layout._replace(rates={key: rate * 10**6 for key, rate in zip(layout.partitions, rates_mb, strict=True)})
+    layout = with_directories(layout, {broker: [300 * GB] for broker in range(5)}).with_policy(max_disk=0.91)
+    assert 0 < highest_fill(layout, balance(layout)) <= 0.91
