@@ -14,8 +14,8 @@ def is_same_instance(url: str, other_url: str) -> bool:
     Unrelated host names are not compared by their IP addresses: many registries may share one load balancer.
     """
     try:
-        (host, *place) = _host_and_place(url)
-        (other_host, *other_place) = _host_and_place(other_url)
+        host, *place = _host_and_place(url)
+        other_host, *other_place = _host_and_place(other_url)
     except ValueError:  # a context may have an invalid URL; commands that use it report that
         return url == other_url
     if place != other_place or host == other_host:

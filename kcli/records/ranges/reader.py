@@ -136,8 +136,8 @@ class RangeReader:
         self._notice_missing_topics()
         batches = [batch for batch in fetched if self._cut(batch)]
         size = sum(batch.head.size for batch in batches)
-        self._records = self._records + sum(batch.count for batch in batches)
-        self._bytes = self._bytes + size
+        self._records += sum(batch.count for batch in batches)
+        self._bytes += size
         if self._rate is not None:
             self._paused_until_ms = start_ms + 1000 * size / self._rate
         self._waited_ms = 0 if self._advance() else self._waited_ms + network.now_ms() - start_ms
