@@ -18,6 +18,7 @@ ROOT = Path(__file__).parent.parent.parent
 VERSION = "4.4.0"
 FORMER_VERSION = "4.3.1"
 LOG4J = "org.apache.logging.log4j:log4j-slf4j-impl:2.25.4"  # prints the tools' log lines as Kafka's distribution does
+RELOAD4J = "org.slf4j:slf4j-reload4j:1.7.36"  # the same before Kafka 4, which uses the API of Log4j 1
 STREAMS = f"org.apache.kafka:kafka-streams:{VERSION}"  # brings RocksDB, which is large: only applications need it
 SPRING = "org.springframework.kafka:spring-kafka:3.3.8"
 # A JVM that runs for seconds would spend half of its time in the optimizing compiler.
@@ -64,6 +65,11 @@ LOGGING = """<Configuration status="off">
   <Loggers><Root level="{level}"><AppenderRef ref="out"/></Root></Loggers>
 </Configuration>
 """
+LOGGING_BEFORE_4 = """log4j.rootLogger=INFO, out
+log4j.appender.out=org.apache.log4j.ConsoleAppender
+log4j.appender.out.layout=org.apache.log4j.PatternLayout
+log4j.appender.out.layout.ConversionPattern=[%d] %p %m (%c)%n
+"""
 
 
 class Unavailable(Exception):
@@ -80,14 +86,29 @@ def libs(version: str = VERSION) -> Path:
     """The folder of a release's jars, fetched at the first call. Raises Unavailable."""
     folder = cache() / f"kafka-{version}"
     names = ("kafka_2.13", "kafka-tools", "kafka-shell")
-    coordinates = [*(f"org.apache.kafka:{name}:{version}" for name in names), LOG4J]
+    coordinates = [
+        *(f"org.apache.kafka:{name}:{version}" for name in names),
+        RELOAD4J if _is_before_4(version) else LOG4J,
+    ]
     complete, has = folder / "complete", "\n".join(coordinates)
     if not complete.exists() or complete.read_text() != has:
         _fetch(folder / "libs", *coordinates)
         for name, target, level in (("tools", "SYSTEM_ERR", "WARN"), ("broker", "SYSTEM_OUT", "INFO")):
             (folder / f"{name}.xml").write_text(LOGGING.format(target=target, level=level))
+        (folder / "broker.properties").write_text(LOGGING_BEFORE_4)
         complete.write_text(has)
     return folder / "libs"
+
+
+def _is_before_4(version: str) -> bool:
+    return int(version.partition(".")[0]) < 4
+
+
+def server_logging(version: str = VERSION) -> str:
+    """The JVM option that makes a server of this release log to its standard output."""
+    if _is_before_4(version):
+        return f"-Dlog4j.configuration={(libs(version).parent / 'broker.properties').as_uri()}"
+    return f"-Dlog4j2.configurationFile={libs(version).parent}/broker.xml"
 
 
 def clients_jar(version: str = VERSION) -> Path:
@@ -165,7 +186,7 @@ class KafkaBroker(Node):
     version = VERSION
 
     def start_command(self) -> list[str]:
-        logging = f"-Dlog4j2.configurationFile={libs().parent}/broker.xml"
+        logging = server_logging(self.version)
         return [*java("kafka.Kafka", "-Xmx512m", "-Xms512m", logging, version=self.version), str(self.config)]
 
     def format_command(self) -> list[str]:
