@@ -1,7 +1,7 @@
 """What became of a change, and which errors leave that open."""
 
+from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import Failure, Refused
-from kcli_protocol.errors import ErrorCode
 
 # The cluster has made all of it.
 DONE = "done"
@@ -11,12 +11,6 @@ REJECTED = "rejected"
 UNKNOWN = "unknown"
 # The entries of manifests and reassignments have more words.
 _OUTCOMES = {DONE: DONE, REJECTED: REJECTED, "failed": REJECTED, "stopped": REJECTED}
-# After these errors the work may have been done all the same: its response came late, or its leader has changed.
-UNCERTAIN = frozenset({
-    ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION, ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.NOT_CONTROLLER,
-    ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_LEADER_OR_FOLLOWER,
-    ErrorCode.KAFKA_STORAGE_ERROR,
-})  # fmt: skip
 
 
 def outcome_of(recorded: str | None) -> str:

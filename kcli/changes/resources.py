@@ -1,22 +1,21 @@
 """What a tool supplies for a change: how its resources are read, changed, named, and written to the journal."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from typing import ClassVar, Generic, TypeVar
 
 from kcli import guard
 from kcli.changes import outcomes
 from kcli.changes.journal import ChangeEntry, Document, Journal
+from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID
-from kcli.client.transport import request_trace
 from kcli.errors import Failure, Refused
 from kcli_protocol.errors import ErrorCode
 
 Key = TypeVar("Key", bound=Hashable)
 Value = TypeVar("Value")
-Result = TypeVar("Result")
 Errors = Mapping[Key, Refused | None]
 TopicIds = Mapping[str, str]
 
@@ -89,8 +88,9 @@ class Resources(ABC, Generic[Key, Value]):
         return {}, {}
 
     def read_if_allowed(self, keys: Collection[Key]) -> Mapping[Key, Value]:
-        """As `read`, for a change that does not need the values."""
-        return (if_allowed(lambda: self.read(keys), self.is_rejection) if keys else None) or {}
+        """As `read`, for a change that does not need the values: a rejected read leaves all keys out."""
+        values = if_allowed(lambda: self.read(keys), self.is_rejection) if keys else {}
+        return {} if isinstance(values, Unknown) else values
 
     def topics(self, keys: Iterable[Key]) -> list[str]:
         return sorted({topic for key in keys if (topic := self.topic(key)) is not None})
@@ -112,22 +112,6 @@ class ClusterResources(Resources[Key, Value]):
         return topic_ids(self.admin, names)
 
 
-def if_allowed(
-    read: Callable[[], Result], is_rejection: Callable[[Failure], bool] = outcomes.is_rejection
-) -> Result | None:
-    """The result of a read; None if the user may not make it, or the cluster does not offer it.
-
-    Raises Failure: the cluster does not answer, so a second try may show what this one would miss.
-    """
-    try:
-        with request_trace.optional_requests():
-            return read()
-    except Failure as failure:
-        if not is_rejection(failure):
-            raise
-        return None
-
-
 def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
     """The ids of the existing topics among these names; None if the user may not describe them.
 
@@ -145,7 +129,8 @@ def topic_ids(admin: Admin, names: Collection[str]) -> TopicIds | None:
         requested_names = set(names)
         return {topic.name: topic.id for topic in admin.list_topics() if topic.name in requested_names}
 
-    return if_allowed(read) if names else {}
+    ids = if_allowed(read) if names else {}
+    return None if isinstance(ids, Unknown) else ids
 
 
 def replaced_topics(former: TopicIds, current: TopicIds | None) -> dict[str, Refused]:

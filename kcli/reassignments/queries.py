@@ -3,10 +3,10 @@
 from collections.abc import Collection, Iterable, Mapping
 
 from kcli.brokers.offered import is_not_offered
-from kcli.changes.outcomes import UNCERTAIN
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, ConfigResource, Reassignment, SettingChange, Topic, TopicPartition
 from kcli.client.model.moves import CopyProgress, LogDirectory, ReassignmentPlan
+from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.errors import Failure, LoginUnavailable, Refused, Unreachable, few_of
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.plan.partition_status import LogDirs, copy_progress, replicas_by_partition

@@ -5,7 +5,8 @@ from typing import TypedDict
 
 from kcli.changes.execution import Change, carry_out
 from kcli.changes.journal import Document, journal_of_changes
-from kcli.changes.resources import ClusterResources, Errors, Value, if_allowed
+from kcli.changes.optional_reads import Unknown, if_allowed
+from kcli.changes.resources import ClusterResources, Errors, Value
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, ConfigResource, CreatedTopic, NewTopic, Topic
 from kcli.errors import Refused
@@ -117,12 +118,15 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
     def _with_configs(self, topics: Sequence[Topic]) -> dict[str, RecordedTopic | None]:
         # A user may delete a topic without the permission to describe its configs.
         resources = [ConfigResource("topic", topic.name) for topic in topics]
-        answers = if_allowed(lambda: self.admin.describe_configs(resources, defaults=())) if topics else None
-        self._configs |= {
-            resource.name: {row.name: row.value for row in rows if row.source == OWN_CONFIG and row.value is not None}
-            for resource, rows in (answers or {}).items()
-            if not isinstance(rows, Refused)
-        }
+        responses = if_allowed(lambda: self.admin.describe_configs(resources, defaults=())) if topics else {}
+        if not isinstance(responses, Unknown):
+            self._configs |= {
+                resource.name: {
+                    row.name: row.value for row in rows if row.source == OWN_CONFIG and row.value is not None
+                }
+                for resource, rows in responses.items()
+                if not isinstance(rows, Refused)
+            }
         return {topic.name: _recorded(topic, self._configs.get(topic.name)) for topic in topics}
 
     def is_unchanged(self, former: RecordedTopic | None, actual: RecordedTopic | None) -> bool:
@@ -174,7 +178,8 @@ class TopicGrowth(_Topics[int]):
 
 def existing_topics(admin: Admin, names: Collection[str]) -> Sequence[Topic]:
     """The topics for `delete_topics`, to be read before anything is shown or changed."""
-    return (if_allowed(lambda: admin.describe_topics([*names])) if names else None) or ()
+    topics = if_allowed(lambda: admin.describe_topics([*names])) if names else ()
+    return () if isinstance(topics, Unknown) else topics
 
 
 def delete_topics(admin: Admin, names: Collection[str], existing: Sequence[Topic]) -> dict[str, Refused]:

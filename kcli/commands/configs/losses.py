@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli.changes.resources import if_allowed
+from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting
 from kcli.clock import wall_clock_ms
@@ -60,7 +60,8 @@ def _inherited(admin: Admin) -> Retention:
         settings = admin.describe_configs([broker], tuple(BROKER_CONFIGS))[broker]
         return {} if isinstance(settings, Refused) else retention.of_broker({row.name: row.value for row in settings})
 
-    return if_allowed(read) or {}
+    inherited = if_allowed(read)
+    return {} if isinstance(inherited, Unknown) else inherited
 
 
 def _losses_by_brokers(configs: Configs, changed: Values) -> Losses:
@@ -78,7 +79,8 @@ def _losses_by_brokers(configs: Configs, changed: Values) -> Losses:
         inherited = retention.of_broker(plan.values_after(known.pop(broker), source, changed))
         return {topic.name: _before_and_after(rows, inherited) for topic, rows in known.items()}
 
-    return Losses(*_effects(admin, if_allowed(read) or {}))
+    changes = if_allowed(read)
+    return Losses() if isinstance(changes, Unknown) else Losses(*_effects(admin, changes))
 
 
 def _before_and_after(settings: tuple[Setting, ...], inherited: Retention) -> tuple[Retention, Retention]:
