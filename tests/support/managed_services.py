@@ -12,7 +12,7 @@ import socketserver
 import threading
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, is_dataclass, replace
 from typing import Any, Self
 
 from kcli_protocol import api, frames
@@ -26,6 +26,10 @@ BROKER_RESOURCE = 4
 DISK, BUCKET = "/var/lib/redpanda/data", "remote://tiered-storage"
 BUCKET_BYTES = 500 * 10**9
 POLL_S = 0.02
+SERVICE_ACCOUNT = "User:sa-abc123"
+ACCOUNT_NUMBER = "User:100200"
+ALL_BY_NAME = "UserV2:*"
+ACL_APIS = ("DescribeAcls", "CreateAcls", "DeleteAcls")
 
 
 @dataclass(frozen=True)
@@ -37,6 +41,8 @@ class Service:
     broker_configs  the errors with which it rejects requests for the configs of a broker, by API
     topic_configs   the only configs that its topics have; None: all
     has_bucket      whether it lists the replicas of a broker again, in a log directory that is a bucket
+    account_numbers the number under which it stores each of these principals. It reports ACLs with the number,
+                    unless the request has the name, or the filter ALL_BY_NAME
     """
 
     apis: Mapping[str, tuple[int, int]] | None = None
@@ -46,6 +52,7 @@ class Service:
     reports_replicas: bool = True
     lists_internal_topics: bool = False
     has_bucket: bool = False
+    account_numbers: Mapping[str, str] = field(default_factory=dict)
 
 
 def _versions(text: str) -> dict[str, tuple[int, int]]:
@@ -77,13 +84,14 @@ SERVICES = {
         """),
         broker_configs=dict.fromkeys(("DescribeConfigs", "IncrementalAlterConfigs"), ErrorCode.INVALID_REQUEST),
     ),
-    # kafbat/kafka-ui#1809 and #1672, tchiotludo/akhq#111.
+    # kafbat/kafka-ui#1809 and #1672, tchiotludo/akhq#111; "ACL operation details" in its documentation.
     "confluent-cloud": Service(
         forbidden="""
             DescribeLogDirs AlterReplicaLogDirs DescribeQuorum DescribeClientQuotas AlterClientQuotas ElectLeaders
             AlterPartitionReassignments DescribeUserScramCredentials DescribeDelegationToken
         """.split(),  # noqa: SIM905
         broker_configs={"IncrementalAlterConfigs": ErrorCode.POLICY_VIOLATION},
+        account_numbers={SERVICE_ACCOUNT: ACCOUNT_NUMBER},
     ),
     # Its list of handlers, and that of DescribeLogDirs; redpanda-data/documentation#606 and #1308.
     "redpanda": Service(
@@ -148,6 +156,13 @@ class Imitation:
             response = error_response(key, version, request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
         elif name in self.service.broker_configs and _is_about_brokers(request):
             response = error_response(key, version, request, self.service.broker_configs[name])
+        elif name in ACL_APIS and (numbers := self._numbers_for(frame)):
+            stored = _with_principals(request, {**numbers, ALL_BY_NAME: None})
+            broker.sendall(_sized(frame[:body_at] + api.encode_request(key, version, stored)))
+            served = _read_frame(broker)
+            _, body_at = frames.decode_response_header(served, header_version)
+            names = {number: principal for principal, number in numbers.items()}
+            response = _with_principals(api.decode_response(key, version, served, body_at), names)
         else:
             broker.sendall(_sized(frame))
             if name == "Produce" and request.acks == 0:
@@ -158,6 +173,14 @@ class Imitation:
             _, body_at = frames.decode_response_header(served, header_version)
             response = _EDITS[name](self, api.decode_response(key, version, served, body_at))
         return frames.response_frame(header.correlation_id, header_version, api.encode_response(key, version, response))
+
+    def _numbers_for(self, frame: bytes) -> dict[str, str]:
+        """The numbers of the principals that a request about ACLs specifies by name."""
+        return {
+            principal: number
+            for principal, number in self.service.account_numbers.items()
+            if principal.encode() in frame or ALL_BY_NAME.encode() in frame
+        }
 
     def _api_versions(self, response: Any) -> Any:
         if self.service.apis is None:
@@ -241,6 +264,20 @@ class _Proxy(socketserver.ThreadingTCPServer):
 
 def _is_about_brokers(request: Any) -> bool:
     return any(resource.resource_type == BROKER_RESOURCE for resource in request.resources)
+
+
+def _with_principals(message: Any, spellings: Mapping[str, str | None]) -> Any:
+    """A message in which principals are replaced, at any depth."""
+    if isinstance(message, list | tuple):
+        return [_with_principals(row, spellings) for row in message]
+    if not is_dataclass(message):
+        return message
+    values = {column.name: getattr(message, column.name) for column in fields(message)}
+    for name, value in values.items():
+        values[name] = (
+            spellings.get(value, value) if name.startswith("principal") else _with_principals(value, spellings)
+        )
+    return replace(message, **values)
 
 
 def _sized(frame: bytes) -> bytes:
