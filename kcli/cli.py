@@ -12,7 +12,7 @@ import click
 from kcli import version_line
 from kcli.client.transport import request_trace
 from kcli.command_line import confluent_scripts, guesses, kafka_scripts
-from kcli.command_line.conventions import ALIASES
+from kcli.command_line.conventions import ALIASES, NESTED_COMMANDS
 from kcli.command_line.kafka_scripts import command_name
 from kcli.errors import FAILED, INTERRUPTED, NO_BROKER, SUCCESS, Failure, Refused, Usage
 from kcli.printing import print_message, print_result
@@ -75,7 +75,7 @@ SECTIONS = {
         "consumer-perf-test": "Measure consumer throughput.",
         "share-consumer-perf-test": "Measure share consumer throughput.",
         "e2e-latency": "Measure end-to-end latency.",
-        "perf": "Find the maximum throughput; compare runs.",
+        "perf": "Benchmark producers and consumers; compare runs.",
         "jmx": "Show the metrics of a server.",
     },
     "Inspect and verify": {
@@ -129,9 +129,13 @@ class Commands(click.Group):
         name, _, subcommand = ALIASES[name].partition(" ") if name in ALIASES else (name, "", "")
         if name not in COMMANDS and name not in HIDDEN:
             return None
-        command: click.Command = importlib.import_module(f"kcli.commands.{name.replace('-', '_')}").command
-        command.name = name
-        return command.get_command(ctx, subcommand) if subcommand and isinstance(command, click.Group) else command
+        command = _import_command(name)
+        if not isinstance(command, click.Group):
+            return command
+        # Commands do not know each other, so they are put together here.
+        for word, nested_name in NESTED_COMMANDS.get(name, {}).items():
+            command.add_command(_import_command(nested_name), word)
+        return command.get_command(ctx, subcommand) if subcommand else command
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
@@ -161,6 +165,12 @@ class Commands(click.Group):
             CompletionItem(name, help=summaries[name]) for name in sorted(summaries) if name.startswith(incomplete)
         ]
         return names + click.Command.shell_complete(self, ctx, incomplete)
+
+
+def _import_command(name: str) -> click.Command:
+    command: click.Command = importlib.import_module(f"kcli.commands.{name.replace('-', '_')}").command
+    command.name = name
+    return command
 
 
 def _show_all_commands(ctx: click.Context, param: click.Parameter, value: bool) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from kcli.cli import COMMANDS, run
+from kcli.command_line.conventions import NESTED_COMMANDS
 from tests.support.reference import reference
 
 FOLDER = Path(__file__).parent.parent / "docs" / "reference" / "commands"
@@ -33,7 +34,8 @@ def help_texts(path: str, capsys: pytest.CaptureFixture[str]) -> Iterator[tuple[
     text = capsys.readouterr().out
     yield path, text
     for name in re.findall(r"^  (\S+)", section(text, "Commands"), re.MULTILINE):
-        yield from help_texts(f"{path} {name}", capsys)
+        if name not in NESTED_COMMANDS.get(path, ()):
+            yield from help_texts(f"{path} {name}", capsys)
 
 
 def section(help_text: str, title: str) -> str:

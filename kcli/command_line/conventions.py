@@ -12,6 +12,8 @@ ALIASES = {
     "clone": "cluster up",
     "reassign": "reassign-partitions",
 }
+# Commands that are also sub-commands of another one.
+NESTED_COMMANDS = {"perf": {"produce": "producer-perf-test", "consume": "consumer-perf-test"}}
 SUBCOMMAND_ALIASES = {"reassign-partitions": {"undo": "rollback"}}
 
 # Short spellings with the options that they stand for. The first one that a command has counts.
@@ -24,6 +26,7 @@ SHORT_OPTIONS = {
     "-H": ("--header",),
     "-o": ("--offset",),
     "--max": ("--max-messages",),
+    "--brokers": ("--broker-list",),
 }
 # This flag stands for `--output json`.
 JSON = "--json"
@@ -39,6 +42,7 @@ MAIN_OPTIONS = {
     "configs": "--topic",
     "configs diff": "--topic",
     "leader-election": "--topic",
+    "reassign-partitions": "--reassignment-json-file",
     "producer-perf-test": "--topic",
     "consumer-perf-test": "--topic",
     "share-consumer-perf-test": "--topic",
@@ -62,6 +66,10 @@ MAIN_OPTIONS = {
     "cluster wait": "--group",
     "cluster coordinator": "--group",
 }
+# An action with a main option of its own has two: for names, and for a word that is a path or ends with .json.
+MAIN_OPTIONS_OF_ACTIONS = {("reassign-partitions", "generate"): ("--topic", "--topics-to-move-json-file")}
+# In these tools, the action is the value of an option: `leader-election preferred`.
+ACTION_OPTIONS = {"leader-election": "--election-type"}
 # Every action may be a plain word. These tools have rules of their own for their actions, and declare them as flags.
 ACTION_FLAGS = {
     "acls": ("list", "add", "remove"),

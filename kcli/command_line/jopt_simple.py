@@ -101,11 +101,11 @@ class Given:
         else:
             print_message(text)
 
-    def need(self, *names: str) -> None:
+    def need(self, *names: str, advice: str | None = None) -> None:
         """Raise Usage for the first of `names` that was not given."""
         for name in names:
             if not self.has(name):
-                raise Usage(f'Missing required argument "[{name}]"')
+                raise Usage(f'Missing required argument "[{name}]"', advice)
 
     def forbid(self, name: str, *others: str) -> None:
         """Raise Usage for the first of `others` that was given together with `name`."""
@@ -301,8 +301,7 @@ class KafkaCommand(click.Command):
 
     def _normalize(self, ctx: click.Context, args: Sequence[str], given: Given) -> list[str]:
         """Rewrite `args` in click's unambiguous form: `--name=value`, `--flag`, then the plain words."""
-        options = [param for param in self.get_params(ctx) if isinstance(param, click.Option)]
-        by_spelling = {spelled: option for option in options for spelled in _spellings(option)}
+        by_spelling = self._options_by_spelling(ctx)
         normalized = list[str]()
         words = list[str]()
         rest = list(args)
@@ -331,21 +330,35 @@ class KafkaCommand(click.Command):
             else:
                 words.append(token)
         if words and not any(isinstance(param, click.Argument) for param in self.params):
-            from kcli.command_line import short_forms
-
-            named = short_forms.named_words(ctx, words, given.names())
-            if named is not None:
-                given.has_short_form = True
-                return normalized + self._normalize(ctx, named, given)
-            advice = self._explain_second_value(previous, words[0], given) if previous else None
-            advice = short_forms.explain_word(ctx, words[0]) or advice
-            stray = next((word for word in words if "=" in word), words[0])
-            message = f"'{properties.hide_secrets(stray)}' is not a valid argument here"
-            advice = advice or self._suggest_option(stray, by_spelling, given)
-            if self.actions and not any(map(given.has, self.actions)) and "=" not in stray:
-                raise UnknownWord(message, advice, f"action '{stray}'")
-            raise Usage(message, advice)
+            return normalized + self._normalize_words(ctx, words, given, previous)
         return [*normalized, "--", *words] if words else normalized
+
+    def _normalize_words(
+        self, ctx: click.Context, words: Sequence[str], given: Given, previous: click.Option | None
+    ) -> list[str]:
+        """The options that plain words stand for. `previous` is the option before the first word. Raises Usage."""
+        from kcli.command_line import short_forms
+
+        action_option = conventions.ACTION_OPTIONS.get(str(self.name), "")
+        if words[0].lower() in short_forms.action_values(ctx) and not given.has(action_option.lstrip("-")):
+            given.action_words.append(words[0].lower())
+            return self._normalize(ctx, [f"{action_option}={words[0]}", "--", *words[1:]], given)
+        named = short_forms.named_words(ctx, words, given.names())
+        if named is not None:
+            given.has_short_form = True
+            return self._normalize(ctx, named, given)
+        advice = self._explain_second_value(previous, words[0], given) if previous else None
+        advice = short_forms.explain_word(ctx, words[0]) or advice
+        stray = next((word for word in words if "=" in word), words[0])
+        message = f"'{properties.hide_secrets(stray)}' is not a valid argument here"
+        advice = advice or self._suggest_option(stray, self._options_by_spelling(ctx), given)
+        if self.actions and not any(map(given.has, self.actions)) and "=" not in stray:
+            raise UnknownWord(message, advice, f"action '{stray}'")
+        raise Usage(message, advice)
+
+    def _options_by_spelling(self, ctx: click.Context) -> dict[str, click.Option]:
+        options = [param for param in self.get_params(ctx) if isinstance(param, click.Option)]
+        return {spelled: option for option in options for spelled in _spellings(option)}
 
     def _option_or_short_form(
         self, ctx: click.Context, by_spelling: Mapping[str, click.Option], token: str, rest: list[str], given: Given

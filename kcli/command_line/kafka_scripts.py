@@ -54,7 +54,7 @@ UNSUPPORTED = {
     ),
     "preferred-replica-election": (
         "kafka-preferred-replica-election.sh was removed in Kafka 3.0",
-        "Run: kcli leader-election --election-type preferred --all-topic-partitions",
+        "Run: kcli leader-election preferred",
     ),
     "replay-log-producer": (
         "kafka-replay-log-producer.sh was removed in Kafka 2.0",

@@ -17,6 +17,7 @@ ATTACHED_VALUE = re.compile(r"(-[A-Za-z])([^A-Za-z=].*)")
 # Other programs choose the format of their output with these options.
 FORMAT_OPTIONS = ("-o", "--format")
 FORMATS = ("json", "yaml")
+BROKER_IDS = re.compile(r"\d+( *, *\d+)*")
 
 
 def command_name(ctx: click.Context) -> str:
@@ -25,6 +26,8 @@ def command_name(ctx: click.Context) -> str:
     # `clone` stands for a sub-command, and has conventions of its own.
     if words and " " not in (name := conventions.ALIASES.get(words[0], words[0])):
         words[0] = name
+    if words[1:] and (nested := conventions.NESTED_COMMANDS.get(words[0], {}).get(words[1])):
+        return nested
     return " ".join(words)
 
 
@@ -43,9 +46,12 @@ def long_form(
     output = by_spelling.get("--output")
     if token == conventions.JSON and prints_json(output):
         return ["--output=json"]
-    if spelled in FORMAT_OPTIONS and prints_json(output) and (value if equals else "".join(rest[:1])) in FORMATS:
+    next_value = value if equals else "".join(rest[:1])
+    if spelled in FORMAT_OPTIONS and prints_json(output) and next_value in FORMATS:
         return [f"--output{equals}{value}"]
-    if option := short_option(spelled, by_spelling):
+    # For rpk and kcl, --brokers takes addresses.
+    is_address = spelled == "--brokers" and not BROKER_IDS.fullmatch(next_value)
+    if not is_address and (option := short_option(spelled, by_spelling)):
         return [f"{option}{equals}{value}"]
     guessed = None if is_script_call() else guesses.option_words(command_name(ctx), spelled)
     if guessed is not None and all(word == "--yes" or word.partition("=")[0] in by_spelling for word in guessed):
@@ -137,10 +143,13 @@ def _main_tokens(
     """The main option for these words; None if they cannot be its values. Raises Usage: there are too many."""
     command = command_name(ctx)
     name = conventions.MAIN_OPTIONS.get(command)
+    if names := conventions.MAIN_OPTIONS_OF_ACTIONS.get((command, action or "")):
+        name_option, file_option = names
+        name = file_option if any(map(_is_path, words)) else name_option
     option = next((param for param in ctx.command.params if name in param.opts), None)
     if option is None or any(spelled.lstrip("-") in typed for spelled in option.opts):
         return None
-    if any("=" in word or not word for word in words):
+    if any(not word or ("=" in word and not _is_path(word)) for word in words):
         return None
     if command == "topics" and action in ("list", "describe"):
         words = [",".join(words)]
@@ -154,6 +163,18 @@ def _main_tokens(
             advice += f" To send a record: --value {shlex.quote(' '.join(words[1:]))}"
         raise Usage(f"'{words[1]}' is not a valid argument here", advice)
     return [f"{name}={word}" for word in words]
+
+
+def _is_path(word: str) -> bool:
+    """Whether a word is meant as a file, or as standard input, rather than as a name. The disk has no say in this."""
+    return word == "-" or word.endswith(".json") or "/" in word.partition("=")[0]
+
+
+def action_values(ctx: click.Context) -> list[str]:
+    """The actions of a command that are values of an option."""
+    name = conventions.ACTION_OPTIONS.get(command_name(ctx))
+    choices = (param.type for param in ctx.command.params if name in param.opts)
+    return [str(value).lower() for choice in choices if isinstance(choice, click.Choice) for value in choice.choices]
 
 
 def explain_word(ctx: click.Context, word: str) -> str | None:

@@ -7,10 +7,11 @@ its first ten errors, before anything is sent.
 import json
 import re
 import shlex
+import sys
 from collections.abc import Callable, Iterator, Mapping
 from importlib import resources
 from itertools import islice
-from typing import Any
+from typing import Any, BinaryIO
 
 from kcli.errors import Setup, few_of
 from kcli.text import spelling
@@ -33,14 +34,23 @@ def load(
     lacking: Mapping[str, str] = {},
     quick_check: Callable[[Any], bool] | None = None,
     quick_item_check: Callable[[Any], bool] | None = None,
+    allows_stdin: bool = False,
 ) -> Any:
     """Read a JSON file that must match schemas/`schema`.schema.json. Raises Setup.
 
     empty, lacking, quick_check  as for `parse`
+    allows_stdin                 whether the path "-" stands for standard input
     """
-    text = read_bytes(path, MAX_BYTES, "Even a plan for a million partitions is smaller.")
+    advice = "Even a plan for a million partitions is smaller."
+    if allows_stdin and path == "-":
+        name = "/dev/stdin"
+        # Of the output of `reassign generate`, the last part is the plan.
+        _, _, text = _read_limited(sys.stdin.buffer, name, MAX_BYTES, advice).rpartition(HEADINGS[0].encode())
+    else:
+        name = path
+        text = read_bytes(path, MAX_BYTES, advice)
     return parse(
-        text, schema, path, empty=empty, lacking=lacking, quick_check=quick_check, quick_item_check=quick_item_check
+        text, schema, name, empty=empty, lacking=lacking, quick_check=quick_check, quick_item_check=quick_item_check
     )
 
 
@@ -97,11 +107,15 @@ def read_bytes(path: str, most: int, advice: str) -> bytes:
     """Read a file of at most `most` bytes. Raises Setup if it cannot be read, or is larger."""
     try:
         with open(path, "rb") as file:
-            data = file.read(most + 1)
+            return _read_limited(file, path, most, advice)
     except OSError as error:
         raise Setup(f"Unable to read file {path}", f"{error.strerror}.") from error
+
+
+def _read_limited(file: BinaryIO, name: str, most: int, advice: str) -> bytes:
+    data = file.read(most + 1)
     if len(data) > most:
-        raise Setup(f"{path} is larger than {most >> 20} MB", f"Is it the right file? {advice}")
+        raise Setup(f"{name} is larger than {most >> 20} MB", f"Is it the right file? {advice}")
     return data
 
 

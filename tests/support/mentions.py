@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 
 from kcli.cli import ALIASES, HIDDEN
-from kcli.command_line.conventions import JSON, SHORT_OPTIONS, SUBCOMMAND_ALIASES
+from kcli.command_line.conventions import JSON, NESTED_COMMANDS, SHORT_OPTIONS, SUBCOMMAND_ALIASES
 from tests.support.pages import ROOT
 from tests.support.reference import command_contexts
 
@@ -126,7 +126,9 @@ def _is_known(line: str) -> bool:
         return True
     if name not in _options():
         return False
-    if words and f"{name} {words[0]}" in _options():
+    if words and words[0] in NESTED_COMMANDS.get(name, ()):
+        name = NESTED_COMMANDS[name][words[0]]
+    elif words and f"{name} {words[0]}" in _options():
         name = f"{name} {words[0]}"
     elif words and words[0].islower() and words[0][0].isalpha() and words[0] not in _first_words().get(name, words):
         return False

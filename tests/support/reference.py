@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 import click
 
 from kcli.cli import ALIASES, COMMANDS, SECTIONS, cli
+from kcli.command_line.conventions import NESTED_COMMANDS
 from kcli.command_line.help_page import HelpPage, Kind, OptionHelp, help_page, subcommands, summary
 
 GENERATED = "<!-- Generated from the help by `pytest tests/test_reference.py --rewrite`. -->"
@@ -30,7 +31,8 @@ def command_contexts() -> Iterator[tuple[str, click.Context]]:
         context = click.Context(command, info_name=name, parent=root)
         yield name, context
         for inner_name, inner in subcommands(context).items():
-            yield from walk(inner, f"{name} {inner_name}")
+            if inner_name not in NESTED_COMMANDS.get(name, ()):
+                yield from walk(inner, f"{name} {inner_name}")
 
     for name in COMMANDS:
         yield from walk(cli.get_command(root, name), name)
@@ -71,7 +73,8 @@ def _command(name: str, page: HelpPage) -> Iterator[str]:
     yield f"{'##' if ' ' in name else '#'} {path}"
     yield from map(_escaped, page.paragraphs)
     yield f"Usage: `{page.usage}`"
-    if aliases := [f"`kcli {alias}`" for alias, command in ALIASES.items() if command == name]:
+    nested = {f"{group} {word}": command for group, words in NESTED_COMMANDS.items() for word, command in words.items()}
+    if aliases := [f"`kcli {alias}`" for alias, command in (ALIASES | nested).items() if command == name]:
         yield f"Short name: {', '.join(aliases)}"
     if page.examples:
         width = max((len(command) for command, comment in page.examples if comment), default=0)
@@ -80,9 +83,8 @@ def _command(name: str, page: HelpPage) -> Iterator[str]:
     if actions := page.options_of(Kind.ACTION):
         yield _option_table("action", actions)
     if page.subcommands:
-        anchor = path.replace(" ", "-")
         rows = [
-            (f"[`{inner_name}`](#{anchor}-{inner_name.lower()})", _escaped(summary(inner)))
+            (f"[`{inner_name}`]({_link(name, inner_name)})", _escaped(summary(inner)))
             for inner_name, inner in page.subcommands.items()
         ]
         yield _table("subcommand", rows)
@@ -90,6 +92,12 @@ def _command(name: str, page: HelpPage) -> Iterator[str]:
         yield _option_table("option", options)
     common = page.options_of(Kind.CONNECTION) + page.options_of(Kind.GENERAL)
     yield f"[Common options]({COMMON_OPTIONS}): {', '.join('/'.join(_quoted(option.spellings)) for option in common)}."
+
+
+def _link(name: str, subcommand: str) -> str:
+    if nested := NESTED_COMMANDS.get(name, {}).get(subcommand):
+        return f"{nested}.md"
+    return f"#kcli-{name.replace(' ', '-')}-{subcommand.lower()}"
 
 
 def _quoted(texts: Iterable[str]) -> list[str]:

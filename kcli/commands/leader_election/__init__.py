@@ -1,10 +1,12 @@
 """kcli leader-election: elect preferred leaders, or any available ones (bin/kafka-leader-election.sh).
 
-Beyond Kafka: --dry-run shows which leaders would change; --batch-size elects them a few at a time, and leaves out and
-reports the partitions for which an election would fail.
+Beyond Kafka: the type of the election may be a plain word, and then selects all partitions, or those of a topic;
+--dry-run shows which leaders would change; --batch-size elects them a few at a time, and leaves out and reports the
+partitions for which an election would fail.
 """
 
 import time
+from contextlib import suppress
 from typing import NamedTuple
 
 import click
@@ -19,22 +21,26 @@ from kcli.commands.leader_election import plan, render
 from kcli.errors import Failure, Refused, Usage
 from kcli.files import documents
 from kcli.printing import print_message
+from kcli.reassignments import queries
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
 EXAMPLES = """
-    kcli leader-election --election-type preferred --all-topic-partitions --dry-run
-    kcli leader-election --election-type preferred --topic orders --partition 0
-    kcli leader-election --election-type preferred --all-topic-partitions --batch-size 100
-    kcli leader-election --election-type unclean --topic orders --partition 3
-    kcli leader-election --election-type preferred --path-to-json-file partitions.json
+    kcli leader-election preferred            # all partitions that need it
+    kcli leader-election preferred orders -p 0
+    kcli leader-election preferred --batch-size 100 --dry-run
+    kcli leader-election preferred --path-to-json-file partitions.json
+    kcli leader-election unclean orders -p 3  # shows what may be lost
+    kcli leader-election unclean --all --dry-run
 """
 SELECTORS = ("topic", "all-topic-partitions", "path-to-json-file")
 FAILURES: dict[int, str] = {
     ErrorCode.REQUEST_TIMED_OUT: "Timeout waiting for election results",
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED: "Not authorized to perform leader election",
 }
+LEADER_NOT_AVAILABLE = (ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE)
+MISSING_TYPE = "Begin with the type, preferred or unclean: kcli leader-election preferred [TOPIC]"
 TIMEOUTS = {"default.api.timeout.ms": "30000", "request.timeout.ms": "15000"}
 PAUSE_MS = 1000
 
@@ -49,13 +55,23 @@ class PartitionOptions(NamedTuple):
 
 
 def check_options(given: Given) -> None:
-    """Kafka's rules of usage, in its order; --bootstrap-server has a default here."""
+    """Kafka's rules of usage, in its order. If the type is a plain word, fewer options are required."""
     if not given.has("election-type"):
-        raise Usage("Missing required option(s): election-type")
-    if sum(map(given.has, SELECTORS)) != 1:
-        raise Usage(f"One and only one of the following options is required: {', '.join(SELECTORS)}")
-    if given.has("topic") and not given.has("partition"):
-        raise Usage("Missing required option(s): partition")
+        raise Usage("Missing required option(s): election-type", MISSING_TYPE)
+    (election_type,) = (value.lower() for value in given.values("election-type"))
+    selectors = sum(map(given.has, SELECTORS))
+    if selectors > 1 or not (selectors or given.action_words):
+        message = f"One and only one of the following options is required: {', '.join(SELECTORS)}"
+        raise Usage(message, None if selectors else "For all partitions, add --all.")
+    if not selectors and election_type == plan.UNCLEAN.lower():
+        raise Usage(
+            "An unclean election can lose data, so it requires a topic or --all",
+            "To see the partitions that have no leader:",
+            command=("leader-election", "unclean", "--all", "--dry-run"),
+        )
+    if given.has("topic") and not (given.has("partition") or given.action_words):
+        whole_topic = ("leader-election", election_type, *given.values("topic"))
+        raise Usage("Missing required option(s): partition", "For all partitions of the topic:", command=whole_topic)
     if given.has("partition") and not given.has("topic"):
         raise Usage("Option partition is only allowed if topic is used")
     if given.has("batch-pause-ms") and not given.has("batch-size"):
@@ -81,9 +97,9 @@ def check_options(given: Given) -> None:
         "partition, which can lose data."
     ),
 )
-@click.option("--all-topic-partitions", is_flag=True, help="All partitions that need an election.")
-@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic; requires --partition.")
-@click.option("--partition", type=options.INT, metavar="N", help="The partition; requires --topic.")
+@click.option("--all-topic-partitions", "--all", is_flag=True, help="All partitions that need an election.")
+@click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="Only this topic.")
+@click.option("--partition", type=options.INT, metavar="N", help="Only this partition of the topic.")
 @click.option(
     "--path-to-json-file",
     metavar="FILE",
@@ -117,21 +133,24 @@ def command(
     yes: bool,
 ) -> Report:
     """Run a preferred or unclean leader election."""
-    keys = _requested_partitions(partitions)
-    must_ask = election_type == plan.UNCLEAN and not (yes or dry_run) and prompts.can_prompt()
-    if not (dry_run or must_ask or batch_size):
+    keys = _requested_partitions(admin, partitions)
+    is_unclean = election_type == plan.UNCLEAN
+    must_ask = is_unclean and not (yes or dry_run) and prompts.can_prompt()
+    shows_losses = must_ask or (is_unclean and options.is_short_form())
+    if not (dry_run or shows_losses or batch_size):
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
     topics = admin.describe_topics(None if keys is None else sorted({topic for topic, _ in keys}))
-    alive = {broker.id for broker in admin.describe_cluster().brokers if not broker.fenced}
-    preview = plan.preview(election_type, topics, keys, alive)
+    preview = plan.preview(election_type, topics, keys, _live_brokers(admin))
     if must_ask and preview.turns:
         subject = confirmation.Subject(admin, {turn.topic for turn in preview.turns})
         confirmation.require_confirmation(
-            [*render.turns(preview), render.UNCLEAN], "Elect these leaders?", yes=yes, subject=subject
+            render.losses(preview, topics), "Elect these leaders?", yes=yes, subject=subject
         )
+    elif shows_losses and preview.turns:
+        confirmation.show_plan(render.losses(preview, topics))
     if not (dry_run or batch_size):
         return _report(admin, election_type, _elect(admin, election_type, keys), None)
-    for line in render.skipped(preview):
+    for line in render.skipped_by_reason(preview) if options.shows_terminal_view() else render.skipped(preview):
         print_message(line)
     answers = dict[TopicPartition, Refused | None](plan.unknown_partitions(topics, keys or ()))
     if dry_run:
@@ -145,13 +164,15 @@ def command(
     return _report(admin, election_type, answers, preview)
 
 
-def _requested_partitions(partitions: PartitionOptions) -> tuple[TopicPartition, ...] | None:
+def _requested_partitions(admin: Admin, partitions: PartitionOptions) -> tuple[TopicPartition, ...] | None:
     """The partitions on the command line or in the file; None stands for all partitions."""
     if partitions.topic is not None and partitions.partition is not None:
         return (TopicPartition(partitions.topic, partitions.partition),)
-    if partitions.all_topic_partitions:
+    if partitions.topic is not None:
+        (topic,) = queries.describe_topics(admin, [partitions.topic])
+        return tuple(TopicPartition(topic.name, partition.id) for partition in topic.partitions)
+    if partitions.path_to_json_file is None:
         return None
-    assert partitions.path_to_json_file is not None
     document = documents.load(
         partitions.path_to_json_file,
         "leader-election",
@@ -174,9 +195,30 @@ def _elect(admin: Admin, election_type: str, keys: tuple[TopicPartition, ...] | 
         raise Failure(FAILURES[refused.code]) from refused
 
 
+def _live_brokers(admin: Admin) -> set[int]:
+    return {broker.id for broker in admin.describe_cluster().brokers if not broker.fenced}
+
+
 def _report(admin: Admin, election_type: str, answers: render.Answers, preview: ElectionPreview | None) -> Report:
     data = render.data(election_type, answers, preview, dry_run=False)
-    return Report(render.elected(election_type, answers), data, _failures(admin, answers))
+    if not options.shows_terminal_view():
+        return Report(render.elected(election_type, answers), data, _failures(admin, answers))
+    text = render.summary(election_type, answers, _failure_reasons(admin, election_type, answers))
+    return Report(text, data, _failures(admin, answers))
+
+
+def _failure_reasons(admin: Admin, election_type: str, answers: render.Answers) -> dict[TopicPartition, str]:
+    """Why each election failed. The controller does not say which broker is unavailable, so the metadata is read."""
+    failed = render.failures(answers)
+    reasons = {key: refused.message for key, refused in failed.items()}
+    unavailable = [key for key, refused in failed.items() if refused.code in LEADER_NOT_AVAILABLE]
+    if unavailable:
+        # Elections do not require the permission to describe topics. Without it, the controller's messages remain.
+        with suppress(Refused):
+            topics = admin.describe_topics(sorted({key.topic for key in unavailable}))
+            preview = plan.preview(election_type, topics, unavailable, _live_brokers(admin))
+            reasons |= {skipped.key: skipped.why for skipped in preview.skipped}
+    return reasons
 
 
 def _failures(admin: Admin, answers: render.Answers) -> tuple[str, ...]:

@@ -1,15 +1,17 @@
 """The output of kafka-leader-election.sh, and kcli's own lines about previews."""
 
-from collections.abc import Collection, Mapping
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
 
-from kcli.client.model import TopicPartition
+from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.moves import ElectionPreview
-from kcli.errors import Refused, exception_class
+from kcli.errors import Refused, exception_class, few_of
 from kcli.text.java import partition_order
-from kcli.text.units import count_with_s
+from kcli.text.units import count_of, count_with_s
 from kcli_protocol.errors import ErrorCode
 
 UNCLEAN = "Records that these replicas do not have are lost permanently, even if the offline replicas have them."
+ELECTION_NAMES = {"PREFERRED": "a preferred election", "UNCLEAN": "an unclean election"}
 Answers = Mapping[TopicPartition, Refused | None]
 
 
@@ -37,17 +39,12 @@ def failures(answers: Answers) -> Mapping[TopicPartition, Refused]:
     }
 
 
-def turns(preview: ElectionPreview) -> list[str]:
-    """The leaders that an election would change, a line each."""
-    return [
+def preview(election_type: str, preview: ElectionPreview) -> str:
+    """What an election would do."""
+    lines = [
         f"{turn.key}: leader {'none' if turn.leader is None else turn.leader} -> {turn.elected}"
         for turn in preview.turns
     ]
-
-
-def preview(election_type: str, preview: ElectionPreview) -> str:
-    """What an election would do."""
-    lines = turns(preview)
     lines.append(
         f"{count_with_s(len(preview.turns), 'leader')} would change in a leader election ({election_type}); "
         "nothing was changed."
@@ -58,6 +55,44 @@ def preview(election_type: str, preview: ElectionPreview) -> str:
 def skipped(preview: ElectionPreview) -> list[str]:
     """The partitions that are left out, with the reasons, a line each."""
     return [f"Skipping {row.topic}-{row.partition}: {row.why}" for row in preview.skipped]
+
+
+def skipped_by_reason(preview: ElectionPreview) -> list[str]:
+    """The partitions that are left out, a line for each reason."""
+    return [f"Skipping {line}" for line in _by_reason({row.key: row.why for row in preview.skipped})]
+
+
+def losses(preview: ElectionPreview, topics: Iterable[Topic]) -> list[str]:
+    """What an unclean election may lose: a line for each partition, with the replicas that may have more records."""
+    partitions = {
+        TopicPartition(topic.name, partition.id): partition for topic in topics for partition in topic.partitions
+    }
+    lines = []
+    for turn in preview.turns:
+        partition = partitions[turn.key]
+        last_in_sync = partition.isr or partition.elr or partition.last_known_elr
+        note = f"; last in sync: {','.join(map(str, last_in_sync))}" if last_in_sync else ""
+        lines.append(f"{turn.key}: leader none -> {turn.elected}, which may lack the newest records{note}")
+    return [*lines, UNCLEAN]
+
+
+def summary(election_type: str, answers: Answers, failure_reasons: Mapping[TopicPartition, str]) -> str:
+    """kcli's own view of the result of an election: a line for each outcome, however many partitions have it."""
+    completed = sorted(key for key, refused in answers.items() if refused is None)
+    lines = [f"Elected a new leader for {few_of(completed)}."] if completed else []
+    lines += [f"Could not elect a leader for {line}" for line in _by_reason(failure_reasons)]
+    return "".join(f"{line}\n" for line in lines or [f"No partition needs {ELECTION_NAMES[election_type]}."])
+
+
+def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[str]:
+    partitions_by_reason = defaultdict[str, list[TopicPartition]](list)
+    for partition, reason in sorted(reasons.items()):
+        partitions_by_reason[reason].append(partition)
+    return [
+        f"{first}: {reason.removesuffix('.')}."
+        + (f" The same for {count_of(len(others), 'more partition')}." if others else "")
+        for reason, (first, *others) in partitions_by_reason.items()
+    ]
 
 
 def data(election_type: str, answers: Answers, preview: ElectionPreview | None, *, dry_run: bool) -> object:

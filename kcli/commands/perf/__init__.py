@@ -1,4 +1,4 @@
-"""kcli perf: more performance tools than Kafka has."""
+"""kcli perf: all performance tools. `kcli.cli` adds Kafka's two tests as `produce` and `consume`."""
 
 import click
 
@@ -6,8 +6,10 @@ from kcli.command_line import options
 from kcli.commands.perf import compare_plot, max_rate, merge, sweep_mixed
 
 EXAMPLES = """
+    kcli perf produce first --num-records 5000000
+    kcli perf consume first --num-records 5000000
     kcli perf max --p99 50ms
-    kcli producer-perf-test --num-records 5000000 --output json > run1.json
+    kcli perf produce --num-records 5000000 --json > run1.json
     kcli perf compare run1.json run2.json
     kcli perf merge host1.json host2.json > all.json
     kcli perf plot run1.json
@@ -18,7 +20,7 @@ EXAMPLES = """
 
 @click.group(cls=options.ToolGroup, examples=EXAMPLES)
 def command() -> None:
-    """Find the maximum throughput, tune producer configs, and compare, merge or plot benchmark runs."""
+    """Benchmark producers and consumers, find the maximum throughput, and compare, merge or plot runs."""
 
 
 for _subcommand in (

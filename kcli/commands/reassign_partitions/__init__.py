@@ -23,12 +23,11 @@ from kcli.reassignments.throttles import parse_rate_option
 from kcli.report import Report
 
 EXAMPLES = """
-    kcli reassign --generate
-    kcli reassign --generate --broker-list 0,1,2 --plan-file plan.json --seed 1
-    kcli reassign --execute --reassignment-json-file plan.json --throttle 50MB
-    kcli reassign --verify --reassignment-json-file plan.json --wait --strict
-    kcli reassign --cancel --reassignment-json-file plan.json
-    kcli reassign-partitions --list
+    kcli reassign generate first --brokers 0,1,2 --plan-file plan.json
+    kcli reassign execute plan.json --throttle 50MB
+    kcli reassign verify plan.json --wait
+    kcli reassign cancel plan.json
+    kcli reassign list --watch
     kcli reassign rollback
 """
 ACTIONS = {
@@ -38,22 +37,27 @@ ACTIONS = {
     "cancel": "Cancel a plan's reassignments that are still in progress.",
     "list": "List the reassignments in progress.",
 }
-REQUIRED = {"execute": "reassignment-json-file", "verify": "reassignment-json-file", "cancel": "reassignment-json-file"}
+# The actions that require a plan, with the advice for a line that has none.
+MISSING_PLAN = {
+    "execute": "Add the plan file. To make one: kcli reassign generate TOPIC --plan-file PLAN",
+    "verify": "Add the plan file. For all reassignments in progress: kcli reassign list",
+    "cancel": "Add the plan file. To cancel all reassignments: kcli reassign stop",
+}
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 ALWAYS = {"command-config", "command-property", "output", "debug", "explain"}
 CHANGE = {"dry-run", "yes"}
 PERMITTED = {
     "generate": {
-        BROKERS, "topics-to-move-json-file", "broker-list", "disable-rack-aware", "seed", "plan-file",
+        BROKERS, "topic", "topics-to-move-json-file", "broker-list", "disable-rack-aware", "seed", "plan-file",
     },
     "execute": {
         BROKERS, "reassignment-json-file", "additional", "throttle", "replica-alter-log-dirs-throttle", "timeout",
         "disallow-replication-factor-change", "force", *CHANGE,
     },
-    "verify": {BROKERS, "reassignment-json-file", "preserve-throttles", "strict", "wait", "timeout", *CHANGE},
+    "verify": {BROKERS, "reassignment-json-file", "preserve-throttles", "strict", "wait", "watch", "timeout", *CHANGE},
     "cancel": {BROKERS, CONTROLLERS, "reassignment-json-file", "preserve-throttles", "timeout", *CHANGE},
-    "list": {BROKERS, CONTROLLERS},
+    "list": {BROKERS, CONTROLLERS, "watch"},
 }  # fmt: skip
 TIMEOUT_MS = 10_000
 
@@ -62,6 +66,7 @@ class ReassignRequest(NamedTuple):
     """The options of Kafka's form. Rates and the timeout are text, since Kafka's tool reads them after connecting."""
 
     reassignment_json_file: str
+    topic: tuple[str, ...]
     topics_to_move_json_file: str | None
     broker_list: str | None
     disable_rack_aware: bool
@@ -75,6 +80,7 @@ class ReassignRequest(NamedTuple):
     force: bool
     strict: bool
     wait: bool
+    watch: bool
     timeout: str | None
     dry_run: bool
 
@@ -84,12 +90,13 @@ def check_options(given: Given) -> None:
     if given.has(BROKERS) and given.has(CONTROLLERS):
         raise Usage("Please don't specify both --bootstrap-server and --bootstrap-controller")
     (action,) = filter(given.has, ACTIONS)
-    if action in REQUIRED:
-        given.need(REQUIRED[action])
+    if action in MISSING_PLAN:
+        given.need("reassignment-json-file", advice=MISSING_PLAN[action])
     for name in given.names():
         if name != action and name not in ALWAYS and name not in PERMITTED[action]:
             raise Usage(f'Option "[{name}]" can\'t be used with action "[{action}]"')
-    if action == "verify" and given.has("timeout") and not given.has("wait"):
+    given.forbid("topic", "topics-to-move-json-file")
+    if action == "verify" and given.has("timeout") and not (given.has("wait") or given.has("watch")):
         raise Usage('Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait.")
 
 
@@ -103,12 +110,19 @@ def check_options(given: Given) -> None:
     purpose="This tool helps to move topic partitions between replicas.",
 )
 @click.option(
-    "--reassignment-json-file", metavar="FILE", help="The reassignment plan, from --generate or written by hand."
+    "--reassignment-json-file", metavar="FILE", help="The plan, from 'generate' or written by hand; -: standard input."
+)
+@click.option(
+    "--topic",
+    multiple=True,
+    metavar="TOPIC,...",
+    shell_complete=options.topic_names,
+    help="With --generate: the topics to move. Default: all non-internal topics.",
 )
 @click.option(
     "--topics-to-move-json-file",
     metavar="FILE",
-    help='Topics for --generate: {"version": 1, "topics": [{"topic": "orders"}]}. Default: all non-internal topics.',
+    help='With --generate: the topics to move, as {"version": 1, "topics": [{"topic": "orders"}]}',
 )
 @click.option("--broker-list", metavar="0,1,2", help="The target brokers for --generate. Default: all live brokers.")
 @click.option("--disable-rack-aware", is_flag=True, help="With --generate: ignore racks.")
@@ -139,6 +153,7 @@ def check_options(given: Given) -> None:
 @click.option("--force", is_flag=True, help="Proceed even if the plan is outdated or for another cluster.")
 @click.option("--strict", is_flag=True, help="With --verify: exit with 0 if complete, 1 if failed, 2 if in progress.")
 @click.option("--wait", is_flag=True, help="With --verify: wait until no reassignment in the plan is in progress.")
+@click.option("--watch", is_flag=True, help="With --list or --verify: show the progress until the reassignments end.")
 @click.option(
     "--timeout",
     metavar="MS",
@@ -156,19 +171,24 @@ def command(admin: Admin, action: str, controllers: bool, request: ReassignReque
     if action == "generate":
         return generate(
             admin,
-            request.topics_to_move_json_file,
-            request.broker_list,
-            request.plan_file,
-            request.seed,
+            topic_names=[name for names in request.topic for name in names.split(",")],
+            topics_file=request.topics_to_move_json_file,
+            broker_list=request.broker_list,
+            plan_file=request.plan_file,
+            seed=request.seed,
             rack_aware=not request.disable_rack_aware,
         )
     if action == "list":
-        return verify.list_reassignments(admin, controllers=controllers)
+        return verify.list_reassignments(admin, controllers=controllers, watch=request.watch)
     plan = read_plan(request.reassignment_json_file)
     timeout_ms = _parse_timeout(request.timeout)
     if action == "verify":
         verify_options = verify.VerifyOptions(
-            request.preserve_throttles, request.strict, request.wait, timeout_ms, request.dry_run
+            preserve_throttles=request.preserve_throttles,
+            strict=request.strict,
+            wait=request.wait or request.watch,
+            timeout_ms=timeout_ms,
+            dry_run=request.dry_run,
         )
         return verify.verify(admin, plan, verify_options)
     start_timeout_ms = TIMEOUT_MS if timeout_ms is None else timeout_ms

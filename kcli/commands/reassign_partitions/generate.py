@@ -1,6 +1,7 @@
 """--generate: propose new replicas for the partitions of topics."""
 
 import random
+from collections.abc import Sequence
 
 from kcli.brokers.offered import require_replicas
 from kcli.client.admin import Admin
@@ -19,16 +20,18 @@ TOPICS_EXAMPLE = 'Expected format: {"topics": [{"topic": "orders"}], "version": 
 
 def generate(
     admin: Admin,
+    *,
+    topic_names: Sequence[str],
     topics_file: str | None,
     broker_list: str | None,
     plan_file: str | None,
     seed: int | None,
-    *,
     rack_aware: bool,
 ) -> Report:
     """Propose new replicas.
 
-    topics_file, broker_list  None: all topics that are not internal, all live brokers
+    topic_names, topics_file  the topics to move; without either, all topics that are not internal
+    broker_list               None: all live brokers
     plan_file                 also write the plan there, with the id of the cluster
     seed                      the same seed gives the same plan
     """
@@ -36,7 +39,9 @@ def generate(
     if topics_file is not None:
         document = read_document(topics_file, "topics-to-move", NOT_JSON, is_valid_topics_document)
     chosen_brokers = None if broker_list is None else assignment.parse_broker_list(broker_list)
-    if document is None:
+    if topic_names:
+        topics = queries.describe_topics(admin, topic_names)
+    elif document is None:
         topics = tuple(topic for topic in admin.describe_topics() if not topic.internal)
     else:
         topics = queries.describe_topics(admin, parse_topics(document))

@@ -33,14 +33,14 @@ def read_document(
     is_valid: Callable[[Any], bool] | None = None,
     is_valid_row: Callable[[Any], bool] | None = None,
 ) -> Mapping[str, Any]:
-    """Read a JSON file and check it against a schema. Raises Failure, which is printed like those of Kafka's tool.
+    """Read a JSON file, or standard input for "-". Raises Failure, which is printed like those of Kafka's tool.
 
     not_json                Kafka's message for a file that is not JSON
     is_valid, is_valid_row  quick checks of the document and of its rows, see `kcli.files.documents`
     """
     try:
         document: Mapping[str, Any] = documents.load(
-            path, schema, empty=not_json, quick_check=is_valid, quick_item_check=is_valid_row
+            path, schema, empty=not_json, quick_check=is_valid, quick_item_check=is_valid_row, allows_stdin=True
         )
     except Setup as error:
         raise Failure(error.message, error.advice) from error

@@ -91,10 +91,16 @@ def _planned_clearing(admin: Admin, plan: ReassignmentPlan) -> str | None:
     return "\n".join(f"Would {change}." for change in render.planned_releases(places)) or None
 
 
-def list_reassignments(admin: Admin, *, controllers: bool) -> Report:
+def list_reassignments(admin: Admin, *, controllers: bool, watch: bool) -> Report:
     """List the running reassignments. `controllers` says whether `admin` is connected to controllers."""
     moves = admin.list_partition_reassignments()
     print_result(render.listed(moves), nl=False, text_only=True)
+    while watch and moves:
+        time.sleep(POLL_S)
+        previous_moves = moves
+        moves = admin.list_partition_reassignments()
+        if moves != previous_moves:
+            print_result(render.listed(moves), nl=False, text_only=True)
     if not moves and not controllers:
         warn_of_throttles(admin)
     return Report("", {"action": "list", "reassignments": list(map(render.reassignment_data, moves))})

@@ -299,7 +299,7 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
         ("console-consumer --offsets 5", "Did you mean --offset?"),
         ("get-offsets --offsets 5", "Kafka removed this option"),
         ("kafka-consumer-offset-checker.sh --group g", "Run: kcli consumer-groups --describe --group GROUP"),
-        ("bin/kafka-preferred-replica-election.sh", "Run: kcli leader-election --election-type preferred"),
+        ("bin/kafka-preferred-replica-election.sh", "Run: kcli leader-election preferred"),
         ("connect-standalone.sh a.properties", "Use Apache Kafka's script"),
         ("run-class kafka.tools.MirrorMaker", "Use Apache Kafka's connect-mirror-maker.sh"),
         ("run-class com.example.Tool", "Use Apache Kafka's kafka-run-class.sh."),

@@ -78,10 +78,29 @@ def test_every_action_and_main_object_may_be_a_plain_word():
         for action in actions:
             assert typed(name, action) == [(action, "")]
         if option := conventions.MAIN_OPTIONS.get(name):
+            actions = [action for action in actions if (name, action) not in conventions.MAIN_OPTIONS_OF_ACTIONS]
             assert typed(name, *actions[:1], "word") == [
                 *((action, "") for action in actions[:1]),
                 (option[2:], "word"),
             ]
+
+
+@pytest.mark.parametrize(
+    ("short", "long"),
+    [
+        ("reassign generate a b --brokers 0,1", "reassign --generate --topic a --topic b --broker-list 0,1"),
+        ("reassign generate moves/topics", "reassign --generate --topics-to-move-json-file moves/topics"),
+        ("reassign generate --brokers kafka:9092", "reassign --generate --bootstrap-server kafka:9092"),
+        ("reassign execute rf=3.json", "reassign --execute --reassignment-json-file rf=3.json"),
+        ("reassign execute -", "reassign --execute --reassignment-json-file -"),
+        ("leader-election -p 0 UNCLEAN a", "leader-election --election-type unclean --topic a --partition 0"),
+        ("perf produce a --num-records 5", "producer-perf-test --topic a --num-records 5"),
+        ("perf consume a --num-records 5 -g b", "consumer-perf-test --topic a --num-records 5 --group b"),
+    ],
+)
+def test_reassignments_elections_and_benchmarks_take_plain_words(short, long):
+    assert parse(long).command is not None
+    assert parse(short) == parse(long)
 
 
 def test_every_change_has_a_dry_run_and_yes_with_one_help_text():

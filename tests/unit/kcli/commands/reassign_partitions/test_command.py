@@ -1,5 +1,6 @@
 """kcli reassign-partitions: its data, its requests and its exit codes."""
 
+import io
 import json
 from pathlib import Path
 from typing import Any
@@ -194,3 +195,10 @@ def test_a_repeated_execute_continues_the_entry_with_the_replicas_from_before(wo
         world.finish(key)
     assert run(["reassign", "--execute", *PLAN_OPTION.split()], world, tmp_path)[2] == 0
     assert run_json("history", world, tmp_path)[0]["entries"] == first
+
+
+def test_the_output_of_generate_can_be_piped_into_execute(world: World, tmp_path: Path, monkeypatch) -> None:
+    generated, _, _ = run(["reassign", "generate", "orders", "--brokers", "1,3"], world, tmp_path)
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(generated.encode())))
+    executed, code = run_json("execute -", world, tmp_path)
+    assert (code, executed["started"]) == (0, [{"topic": "orders", "partition": index} for index in (0, 1)])
