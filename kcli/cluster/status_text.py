@@ -65,7 +65,7 @@ def up(
     ]
     if admin_properties is not None:
         user = shlex.quote(admin_properties.replace("admin.", "user."))
-        rights = "kcli acls --add --allow-principal User:user --operation All --topic '*' --group '*' --context local"
+        rights = "kcli acls add --allow-principal User:user --operation All --topic '*' --group '*' --context local"
         lines[2:2] = [
             f"  use it   kcli context set local --bootstrap-server {bootstrap}"
             f" --command-config {shlex.quote(admin_properties)}",

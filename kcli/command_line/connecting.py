@@ -19,7 +19,7 @@ from kcli.client.connection import Connection, contexts, target
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, protection, waiting
 from kcli.command_line.jopt_simple import CONTEXT, LONG
-from kcli.command_line.suggestions import CLUSTER_OPTIONS, cluster_options
+from kcli.command_line.suggestions import cluster_options, store_cluster_options
 from kcli.errors import Failure, Setup
 from kcli.printing import print_message
 
@@ -194,7 +194,8 @@ def connect_to(
     typed = (bootstrap, config, tuple(overrides), context.meta.get(CONTEXT) if context else None)
     connection = target.connection(*typed)
     if context is not None:
-        context.meta[CLUSTER_OPTIONS] = target.options(*typed, controllers=controllers)
+        is_typed = bootstrap is not None or CONTEXT in context.meta
+        store_cluster_options(target.options(*typed, controllers=controllers), is_typed=is_typed)
         cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
         connection = protection.use_connection(waiting.with_wait(connection))
     if request_trace.tracer is not None:

@@ -77,6 +77,12 @@ ACTION_FLAGS = {
     "groups": ("list",),
 }
 
+# The actions of the commands in these tables.
+ACTION_WORDS = (
+    "list", "describe", "create", "alter", "delete", "add", "remove", "reset-offsets", "delete-offsets",
+    "generate", "execute", "verify", "cancel", "preferred", "unclean",
+)  # fmt: skip
+
 # The metavar of an option says which units it takes. For a duration, these are the milliseconds of a bare number.
 DURATION_METAVARS = {"MS": 1, "[MS]": 1, "S": 1000, "SECONDS": 1000, "MINUTES": 60_000}
 ISO_DURATION_METAVAR = "PnDTnHnMnS"

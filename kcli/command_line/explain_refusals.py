@@ -8,8 +8,8 @@ from kcli.client.connection import sasl
 from kcli.client.model import INTERNAL_TOPICS
 from kcli.client.model.acls import EVERY, AccessQuestion
 from kcli.client.transport import request_trace
+from kcli.command_line.advice_lines import advice_line
 from kcli.command_line.missing_rights import MissingRights
-from kcli.text.shell_commands import line
 from kcli_protocol import api as protocol
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
@@ -74,9 +74,9 @@ class RefusalListener:
             name = right.name or UNKNOWN_NAME
             questions.append((AccessQuestion(principal, EVERY, right.operation, right.kind, name), cluster))
         for question, cluster in questions:
-            yield f"  {line(rights.allow_command(question), cluster)}"
+            yield f"  {advice_line(rights.allow_command(question), cluster)}"
         yield DENIED
-        yield f"  {line(rights.check_command(questions[0][0]), questions[0][1])}"
+        yield f"  {advice_line(rights.check_command(questions[0][0]), questions[0][1])}"
         if any(question.principal == UNKNOWN_PRINCIPAL for question, _ in questions):
             yield PRINCIPAL_NOTE
         if any(right.name is None for right in missing):

@@ -46,7 +46,7 @@ UNSUPPORTED = {
     "connect-standalone": ("connect-standalone.sh runs Java connectors and needs a JVM", _CONNECT),
     "consumer-offset-checker": (
         "kafka-consumer-offset-checker.sh was removed in Kafka 1.0",
-        "Run: kcli consumer-groups --describe --group GROUP",
+        "Run: kcli groups describe GROUP",
     ),
     "mirror-maker": (
         "kafka-mirror-maker.sh was removed in Kafka 4.0",
@@ -58,11 +58,11 @@ UNSUPPORTED = {
     ),
     "replay-log-producer": (
         "kafka-replay-log-producer.sh was removed in Kafka 2.0",
-        "Run: kcli console-consumer --topic FROM --from-beginning | kcli console-producer --topic TO",
+        "Run: kcli consume FROM --from-beginning | kcli produce TO",
     ),
     "simple-consumer-shell": (
         "kafka-simple-consumer-shell.sh was removed in Kafka 2.0",
-        "Run: kcli console-consumer --topic TOPIC --partition N --offset earliest",
+        "Run: kcli consume TOPIC -p N -o earliest",
     ),
     "trogdor": (
         "trogdor.sh runs Java agents and workloads and needs a JVM",

@@ -39,7 +39,7 @@ REMOVED = {
     "compression-codec": _SETTING.format("compression.type=CODEC"),
     "controllers": "Metadata is now read from files: --directory DIR",
     "csv-reporter-enabled": _NO_EFFECT,
-    "delete-consumer-offsets": "Run: kcli consumer-groups --delete-offsets --group GROUP --topic TOPIC",
+    "delete-consumer-offsets": "Run: kcli consumer-groups delete-offsets GROUP -t TOPIC",
     "disable-rack-aware": "Racks are always used. To assign replicas manually: --replica-assignment",
     "force": _NO_EFFECT,
     "initial-message-id": "Records are numbered with --payload-monotonic now.",

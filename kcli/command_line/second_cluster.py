@@ -12,8 +12,8 @@ import click
 from kcli.client.connection import Connection, contexts, properties, target
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, connecting, suggestions, waiting
+from kcli.command_line.advice_lines import advice_line
 from kcli.errors import NO_BROKER, Failure, Setup
-from kcli.text import shell_commands
 
 
 class NamedCluster(NamedTuple):
@@ -41,7 +41,8 @@ class NamedCluster(NamedTuple):
             if self.label and failure.advice == NO_BROKER:
                 failure.advice = "Check its address, and whether it is running."
             if failure.command:
-                command = shell_commands.line(failure.command, suggestions.printable_options(self.options))
+                options = suggestions.without_implied(suggestions.printable_options(self.options))
+                command = advice_line(failure.command, options)
                 failure.advice = " ".join(filter(None, (failure.advice, command)))
                 failure.command = ()
             raise

@@ -1,6 +1,7 @@
-"""Command lines of kcli that are printed for pasting: each names the cluster of this call, however it was chosen.
+"""Command lines of kcli that are printed for pasting, on the cluster of this call.
 
-The shell into which a line is pasted may have other variables, and the current context may have changed.
+Advice for a person repeats the connection options that were typed. Lines in JSON and on the monitor's page always name
+the cluster, because they may run in a shell with other variables or another current context.
 """
 
 import os
@@ -17,6 +18,8 @@ from kcli.errors import Failure, Setup
 
 # The key in click's context for the options that name this call's cluster.
 CLUSTER_OPTIONS = "kcli.cluster_options"
+# The key for the first two of those words, if the environment or the current context has supplied them.
+IMPLIED_OPTIONS = "kcli.implied_cluster_options"
 # A program that runs kcli with private files names the same cluster in this variable, as its user knows it.
 SHOWN_OPTIONS = "KCLI_SHOWN_CLUSTER_OPTIONS"
 
@@ -48,12 +51,18 @@ def printable_options(options: Sequence[str]) -> tuple[str, ...]:
     return tuple(word for name, value in pairs if not _is_temporary(value) for word in (name, _without_secret(value)))
 
 
-def suggest_command(*words: str) -> str:
-    """A command line of kcli, with the options for the cluster of this call."""
-    # Most calls suggest nothing.
-    from kcli.text import shell_commands
+def without_implied(options: Sequence[str]) -> tuple[str, ...]:
+    """Options that name a cluster, without the address or context that a command in this shell gets anyway."""
+    is_implied = tuple(options[:2]) == _context_data().get(IMPLIED_OPTIONS)
+    return tuple(options[2:] if is_implied else options)
 
-    return shell_commands.line(words, cluster_options())
+
+def suggest_command(*words: str) -> str:
+    """A command line of kcli in its short form, for the cluster of this call."""
+    # Most calls suggest nothing.
+    from kcli.command_line.advice_lines import advice_line
+
+    return advice_line(words, without_implied(cluster_options()))
 
 
 def complete_advice(failure: Failure) -> None:
@@ -90,17 +99,21 @@ def remember_cluster(values: Callable[[str], Sequence[str]]) -> None:
     )
     # Setup means that the line names no cluster.
     with suppress(Setup):
-        options = target.options(address, config, values("command-property"), context)
-        click.get_current_context().meta.setdefault(CLUSTER_OPTIONS, options)
+        if CLUSTER_OPTIONS not in _context_data():
+            options = target.options(address, config, values("command-property"), context)
+            store_cluster_options(options, is_typed=address is not None or context is not None)
+
+
+def store_cluster_options(options: tuple[str, ...], *, is_typed: bool) -> None:
+    """Store the options that name the cluster of this call. `is_typed`: the line has an address or a context."""
+    is_implied = not is_typed and options[:1] in (("--bootstrap-server",), ("--context",))
+    _context_data().update({CLUSTER_OPTIONS: options, IMPLIED_OPTIONS: options[:2] if is_implied else None})
 
 
 def use_cluster(address: str, config: str | None) -> None:
     """Store which cluster a command works on that has started it, instead of connecting by its options."""
-    _context_data()[CLUSTER_OPTIONS] = (
-        "--bootstrap-server",
-        address,
-        *(("--command-config", config) if config else ()),
-    )
+    config_option = ("--command-config", config) if config else ()
+    store_cluster_options(("--bootstrap-server", address, *config_option), is_typed=True)
 
 
 def _is_temporary(value: str) -> bool:

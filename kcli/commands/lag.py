@@ -151,6 +151,7 @@ def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], dat
         rows = [stuck_render.data(stuck, cluster) for partitions in groups for stuck in partitions]
         return report._replace(data={**data, "stuck": rows})
     columns = terminal_columns()
+    cluster = suggestions.without_implied(cluster)
     return report._replace(advice="\n".join(stuck_render.text(partitions, cluster, columns) for partitions in groups))
 
 

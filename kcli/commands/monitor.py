@@ -177,6 +177,6 @@ def _current_state(cluster: "MonitoredCluster", interval: float) -> Report:
     doctor_result = doctor_loop.run_checks(snapshot)
     cluster_options = cluster.with_working_address(snapshot).cluster_options
     return Report(
-        text.state_text(state, doctor_result, cluster_options, terminal_columns()),
+        text.state_text(state, doctor_result, suggestions.without_implied(cluster_options), terminal_columns()),
         json_output.whole_state(state, doctor_result, cluster_options),
     )

@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.connection import Connection
+from kcli.command_line.advice_lines import shortened
 from kcli.doctor.model import CRITICAL, SEVERITIES, ByteSize, Count, Duration, Fact, Finding, Name, Snapshot, Timestamp
 from kcli.doctor.plan import checks_needing
 from kcli.errors import few_of
@@ -106,8 +107,8 @@ def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int
     lines = wrap_sentence(f"{finding.severity:{len(INDENT) - 2}}  {finding.check}: {message}", columns, INDENT)
     if finding.advice:
         lines += wrap_sentence(INDENT + format_message(finding.advice, finding.facts), columns, INDENT)
-    for command in command_lines(finding, cluster_options):
-        lines += wrap_command(command, columns, INDENT)
+    for words in finding.commands[:MAX_COMMANDS]:
+        lines += wrap_command(_command_line(shortened(words), cluster_options), columns, INDENT)
     if omitted := len(finding.commands[MAX_COMMANDS:]):
         lines.append(f"{INDENT}and {omitted} more such commands")
     return lines

@@ -44,6 +44,6 @@ def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | None) -
         for group, rows in resets.items()
     }
     if change.resources.entry is not None and confirmation.is_interactive():
-        command = suggestions.suggest_command("consumer-groups", "undo", change.resources.entry)
+        command = suggestions.suggest_command("undo", change.resources.entry)
         print_message(f"To undo this: {command}")
     return committed, render.failures(by_group(errors))

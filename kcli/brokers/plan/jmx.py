@@ -12,7 +12,7 @@ ALL_ADDRESSES = ("0.0.0.0", "::", "")
 _URL = re.compile(r"service:jmx:rmi:(?://[^/]*)?/jndi/rmi://(\[[^\]]+\]|[^:/]*):([0-9]+)/jmxrmi")
 _ADDRESS = re.compile(r"(\[[^\]]+\]|[^:]*):([0-9]+)")
 ALTERNATIVES = (
-    "For metrics from any cluster, use kcli monitor --once, kcli lag, kcli topics --describe or kcli metadata-quorum"
+    "For metrics from any cluster, use kcli monitor --once, kcli lag, kcli topics describe or kcli metadata-quorum"
 )
 
 

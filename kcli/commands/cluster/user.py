@@ -31,5 +31,5 @@ def user(name: str, renew: bool, dry_run: bool, path: str | None) -> Report:
     if not renew:
         rights = f"--allow-principal User:{name} --operation All --topic '*' --group '*'"
         admin = shlex.quote(cluster.client_properties(ADMIN))
-        text += f"ACLs decide what it may do, e.g.: kcli acls --add {rights} --command-config {admin}\n"
+        text += f"ACLs decide what it may do, e.g.: kcli acls add {rights} --command-config {admin}\n"
     return Report(text, {"user": name, "commandConfig": properties})

@@ -85,13 +85,13 @@ class MemberReader(TaskReader):
         assert self._task.group
         group = self._task.group.group
         topic = self._task.selection.topic
-        scope = ("--all-topics",) if topic is None else ("--topic", topic)
+        scope = () if topic is None else ("--topic", topic)
         self._warn(
             Failure(
                 f"Group {group} resumes from its committed offsets: "
                 "--from-beginning only applies to groups without offsets.",
                 "To read all records again:",
-                command=("consumer-groups", "--reset-offsets", "--group", group, *scope, "--to-earliest", "--execute"),
+                command=("groups", "reset", "--group", group, *scope, "--to", "earliest"),
             )
         )
 

@@ -100,15 +100,16 @@ def command(connection: Connection, request: DoctorRequest) -> Report:
         fixes.require_terminal()
     snapshot = _take_snapshot(connection, chosen, request.interval)
     cluster_options = render.working_options(suggestions.cluster_options(), snapshot)
+    advice_options = suggestions.without_implied(cluster_options)
     findings = plan.run_checks(snapshot, chosen, request.checks)
-    successes = fixes.run_fixes(findings, cluster_options, yes=request.yes) if runs_fixes else []
+    successes = fixes.run_fixes(findings, advice_options, yes=request.yes) if runs_fixes else []
     if successes:
         snapshot = _take_snapshot(connection, chosen, None)
         findings = plan.run_checks(snapshot, chosen, request.checks)
     affected_checks = plan.checks_affected(snapshot, chosen)
     has_problems = any(finding.severity != NOTE for finding in findings)
     return Report(
-        render.text(findings, snapshot, chosen, cluster_options, terminal_columns()),
+        render.text(findings, snapshot, chosen, advice_options, terminal_columns()),
         render.data(findings, snapshot, chosen, affected_checks, cluster_options),
         render.unknown(snapshot),
         failed=not all(successes) and any(finding.fixable for finding in findings),

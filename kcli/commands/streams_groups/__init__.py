@@ -132,7 +132,7 @@ def _check_internal(given: Given) -> None:
 @click.option(
     "--execute",
     is_flag=True,
-    help="With --reset-offsets: commit the new offsets. kcli consumer-groups undo reverts this.",
+    help="With --reset-offsets: commit the new offsets. kcli undo reverts this.",
 )
 @shared.export
 @click.option(

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 
+from kcli.command_line.advice_lines import advice_line
 from kcli.groups.plan.stuck import MISSING, NO_SCHEMA, NOT_JSON, SIZE, STILL_MS, Difference, StuckPartition
 from kcli.report import printable
 from kcli.text.shell_commands import line
@@ -82,7 +83,7 @@ def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
     isolation = ("--isolation-level", "read_uncommitted") if stuck.record and stuck.record.is_transactional else ()
     copy = ("copy", *partition, *offsets, *isolation, "--to-topic", aside, "--create")
     scope = ("--group", place.group, "--topic", f"{topic}:{index}")
-    skip = ("consumer-groups", "--reset-offsets", *scope, "--to-offset", str(offset + 1), "--execute")
+    skip = ("groups", "reset", *scope, "--to-offset", str(offset + 1))
     return _skipping_advice(stuck), (copy, skip)
 
 
@@ -100,7 +101,7 @@ def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], c
     for stuck in partitions[:MAX_SHOWN]:
         advice, commands = remedy(stuck)
         lines += ["", *wrap_sentence(_named_message(stuck), columns), *wrap_sentence(advice, columns)]
-        lines += (row for words in commands for row in wrap_command(line(words, cluster_options), columns, "  "))
+        lines += (row for words in commands for row in wrap_command(advice_line(words, cluster_options), columns, "  "))
     if omitted := len(partitions[MAX_SHOWN:]):
         lines += ["", f"--output json lists {count_of(omitted, 'more stuck partition')}."]
     return "\n".join(lines)

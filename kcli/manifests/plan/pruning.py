@@ -75,7 +75,7 @@ def _emptied_sections(manifest: Manifest, removals: Sequence[Change]) -> Iterato
             continue
         message = f"The files have no {section}, so they may be incomplete: --prune would delete {few_of(deleted)}."
         if section == TOPICS and EVERY in (manifest.scope or {}).get(TOPICS, ()):
-            yield f"{message} To delete all topics, use kcli topics --delete."
+            yield f"{message} To delete all topics, use kcli topics delete."
         elif section not in manifest.empty_sections:
             yield f"{message} If there should be none, write {section}: {{}}"
 

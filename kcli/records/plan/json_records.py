@@ -139,7 +139,7 @@ def _json_object(line: bytes, number: int) -> dict[str, JsonValue] | None:
     if not text:
         return None
     if text.startswith(b"["):
-        advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli console-producer ..."
+        advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli produce ..."
         raise Failure(f"Line {number} starts a JSON array, not an object", advice)
     try:
         fields = exact_json.loads(line)

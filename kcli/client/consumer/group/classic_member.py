@@ -357,9 +357,9 @@ class ClassicMember:
                 for topic, indexes in partitions_by_topic(without_offset).items()
                 for word in ("--topic", f"{topic}:{','.join(map(str, indexes))}")
             ]
-            command = ("consumer-groups", "--group", self._settings.group, "--reset-offsets", *topics)
+            command = ("groups", "reset", "--group", self._settings.group, *topics, "--to", "earliest")
             advice = "To start at their earliest records:"
-            return Fail(Failure(message, advice, command=(*command, "--to-earliest", "--execute")), keys)
+            return Fail(Failure(message, advice, command=command), keys)
         self._committed |= committed
         return StartReading({key: committed.get(key, start or 0) for key in sorted(keys)})
 

@@ -1,0 +1,65 @@
+"""Suggested command lines in the short forms of the tutorial. Pure.
+
+Code builds a line in Kafka's syntax, in which every name is safe, and JSON output keeps that syntax.
+"""
+
+from collections.abc import Iterable, Sequence
+from itertools import pairwise
+
+from kcli.command_line import conventions
+from kcli.text import shell_commands
+
+# Beginnings of lines, with the words that take their place. The first that fits counts.
+BEGINNINGS = {
+    "console-consumer": "consume",
+    "console-producer": "produce",
+    "reassign-partitions": "reassign",
+    "consumer-groups --delete": "groups delete",
+    "configs --alter --entity-type topics --entity-name": "configs --alter --topic",
+    "configs --alter --entity-type brokers --entity-name": "configs --alter --broker",
+    "leader-election --election-type preferred --all-topic-partitions": "leader-election preferred",
+    "leader-election --election-type": "leader-election",
+}
+SHORT_SPELLINGS = {"--topic": "-t", "--partition": "-p", "--offset": "-o", "--max-messages": "--max"}
+
+
+def advice_line(words: Sequence[str], cluster_options: Iterable[str] = ()) -> str:
+    """A kcli command for a person to paste, with the options that name the cluster."""
+    return shell_commands.line(shortened(words), cluster_options)
+
+
+def shortened(words: Sequence[str]) -> list[str]:
+    """The same command line, with its action and its main object as plain words."""
+    command, *rest = _with_short_beginning(words)
+    name = conventions.ALIASES.get(command, command)
+    beginning = [command]
+    if rest and f"{name} {rest[0]}" in conventions.MAIN_OPTIONS:
+        name = f"{name} {rest[0]}"
+        beginning.append(rest.pop(0))
+    main_option = conventions.MAIN_OPTIONS.get(name)
+    if (
+        rest
+        and rest[0].removeprefix("--") in conventions.ACTION_WORDS
+        and (main_option or name in conventions.ACTION_FLAGS)
+    ):
+        beginning.append(rest.pop(0).removeprefix("--"))
+    if not (rest[1:] and rest[0] == main_option and rest.count(rest[0]) == 1 and _is_plain_name(rest[1])):
+        return [*beginning, *rest]
+    # A word after an option may be its value.
+    options = [
+        word if before.startswith("-") else SHORT_SPELLINGS.get(word, word) for before, word in pairwise(rest[1:])
+    ]
+    return [*beginning, rest[1], *options]
+
+
+def _with_short_beginning(words: Sequence[str]) -> list[str]:
+    for beginning, replacement in BEGINNINGS.items():
+        length = len(beginning.split())
+        if [*words[:length]] == beginning.split():
+            return [*replacement.split(), *words[length:]]
+    return [*words]
+
+
+def _is_plain_name(name: str) -> bool:
+    """Whether the parser cannot take a name for an option, a pair or an action."""
+    return name[:1] not in ("", "-") and "=" not in name and name not in conventions.ACTION_WORDS

@@ -1,0 +1,49 @@
+"""Suggested lines have the short forms of the tutorial, and mean what their long forms do."""
+
+import shlex
+
+import pytest
+
+from kcli.command_line import conventions, help_page, short_forms
+from kcli.command_line.advice_lines import advice_line
+from tests.support.parsing import parse
+from tests.support.reference import command_contexts
+
+
+@pytest.mark.parametrize(
+    ("long", "short"),
+    [
+        ("topics --delete --topic orders", "topics delete orders"),
+        ("topics --delete --topic list", "topics delete --topic list"),
+        ("topics --delete --topic -x", "topics delete --topic -x"),
+        ("configs --alter --topic orders --add-config a=1", "configs alter orders --add-config a=1"),
+        (
+            "console-consumer --topic orders --partition 0 --offset 7 --max-messages 1",
+            "consume orders -p 0 -o 7 --max 1",
+        ),
+        (
+            "groups reset --group billing --topic orders:0 --to-offset 8",
+            "groups reset billing -t orders:0 --to-offset 8",
+        ),
+        ("share-groups --delete --group a --group b", "share-groups delete --group a --group b"),
+        ("lag --group a=b --interval 10", "lag --group a=b --interval 10"),
+        ("lag --group --topic", "lag --group --topic"),
+        ("reassign-partitions --cancel --reassignment-json-file plan.json", "reassign cancel plan.json"),
+        ("leader-election --election-type unclean --topic orders --partition 3", "leader-election unclean orders -p 3"),
+        ("copy --topic orders --to-topic backup", "copy --topic orders --to-topic backup"),
+    ],
+)
+def test_a_shortened_line_has_the_same_meaning(long, short):
+    assert advice_line(shlex.split(long)) == f"kcli {short}"
+    assert parse(long).command is not None
+    assert parse(short) == parse(long)
+
+
+def test_no_action_of_a_command_with_a_main_option_is_missing_from_the_table():
+    actions = {
+        action
+        for name, context in command_contexts()
+        if name in conventions.MAIN_OPTIONS or name in conventions.ACTION_FLAGS
+        for action in (*help_page.actions(context), *short_forms.action_values(context))
+    }
+    assert actions == {*conventions.ACTION_WORDS}
