@@ -57,7 +57,7 @@ def test_from_beginning_says_that_the_group_has_committed_offsets(node: Node) ->
         assert first.ended() == (f"Processed a total of {len(VALUES)} messages\n", 0)
     with Consumer(node, topic, "--timeout-ms 1000") as second:
         output, code = second.ended()
-    reset = f"kcli consumer-groups --reset-offsets --group g-{topic} --topic {topic} --to-earliest --execute"
+    reset = f"kcli groups reset g-{topic} -t {topic} --to earliest"
     assert (output.splitlines(), code) == (
         [
             f"Group g-{topic} resumes from its committed offsets: "

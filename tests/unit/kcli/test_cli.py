@@ -298,7 +298,7 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
         ("topics --list --consumer.config f", "--consumer.config is --command-config now."),
         ("console-consumer --offsets 5", "Did you mean --offset?"),
         ("get-offsets --offsets 5", "Kafka removed this option"),
-        ("kafka-consumer-offset-checker.sh --group g", "Run: kcli consumer-groups --describe --group GROUP"),
+        ("kafka-consumer-offset-checker.sh --group g", "Run: kcli groups describe GROUP"),
         ("bin/kafka-preferred-replica-election.sh", "Run: kcli leader-election preferred"),
         ("connect-standalone.sh a.properties", "Use Apache Kafka's script"),
         ("run-class kafka.tools.MirrorMaker", "Use Apache Kafka's connect-mirror-maker.sh"),

@@ -79,7 +79,7 @@ def test_undo_takes_back_the_last_change_once_and_names_the_one_before(kcli):
 
     out, err, code = kcli("undo --json")
     assert (out, code) == ({"tool": None, "id": None, "result": None}, 0)
-    assert err.splitlines()[-1] == f"To undo that as well: kcli undo {reset['id']} --bootstrap-server localhost:9092"
+    assert err.splitlines()[-1] == f"To undo that as well: kcli undo {reset['id']}"
     assert kcli(f"undo {reset['id']}")[0].splitlines()[-1] == "billing  orders-0: 0 -> 12"
     assert [change["undone"] for change in history(kcli)] == [False, False, True, True, False]
 

@@ -107,12 +107,12 @@ def test_a_missing_topic_is_reported_if_brokers_create_none(kcli: Kcli) -> None:
     assert (out, code) == (b"", 1)
     assert err.splitlines() == [
         "Topic other does not exist",
-        f"Create it with: kcli topics --create --topic other --bootstrap-server {kcli.cluster.bootstrap}",
+        f"Create it with: kcli topics create other --bootstrap-server {kcli.cluster.bootstrap}",
     ]
 
 
 def test_without_a_topic_one_is_created(kcli: Kcli) -> None:
-    delete = f"kcli topics --delete --topic perf-test --bootstrap-server {kcli.cluster.bootstrap}"
+    delete = f"kcli topics delete perf-test --bootstrap-server {kcli.cluster.bootstrap}"
     notice = f"Creating topic perf-test. Delete it with: {delete}"
     for notices in ([notice], []):
         out, err, code = kcli("producer-perf-test --num-records 5")

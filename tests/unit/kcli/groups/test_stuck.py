@@ -11,6 +11,7 @@ import pytest
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
+from kcli.command_line.advice_lines import advice_line
 from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan import run_checks
 from kcli.files import documents
@@ -78,7 +79,7 @@ def test_an_ordinary_record_is_skipped_only_after_watching():
     assert explained(WATCHED, log()) == "That record is similar to its neighbors in schema and size."
     assert commands(WATCHED, log()) == [
         "copy --topic orders --partition 4 --from-offset 20 --until-offset 21 --to-topic orders-skipped --create",
-        "consumer-groups --reset-offsets --group billing --topic orders:4 --to-offset 21 --execute",
+        "groups reset --group billing --topic orders:4 --to-offset 21",
     ]
 
 
@@ -209,8 +210,9 @@ def test_the_printed_lines_copy_the_record_and_skip_it(cause, value, broker, cal
         result = kcli("lag", group, "--interval", "0", *cluster)
         assert result.stdout.endswith(b" never\n")
         printed = result.stderr.decode().splitlines()
-        assert printed == ["", stuck["message"], stuck["advice"], *(f"  {line}" for line in stuck["lines"])]
-    for line in stuck["lines"]:
+        assert printed[:3] == ["", stuck["message"], stuck["advice"]]
+        assert printed[3:] == [f"  {advice_line(shlex.split(line)[1:])}" for line in stuck["lines"]]
+    for line in printed[3:]:
         kcli(*shlex.split(line)[1:])
     with admin_client.connect(Connection((("127.0.0.1", broker.port),), {})) as admin:
         assert admin.list_group_offsets([group])[group][topic, 0].offset == 31

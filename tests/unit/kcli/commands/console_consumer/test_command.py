@@ -82,7 +82,7 @@ def test_records_behind_an_open_transaction_are_reported(kcli: Kcli) -> None:
     assert (len(out.splitlines()), code) == (7, 0)
     assert err.splitlines() == [
         "Open transactions are blocking the records of t-0 from offset 7 on",
-        "To see their producers: kcli transactions describe-producers --topic t --partition 0 "
+        "To see their producers: kcli transactions describe-producers t -p 0 "
         f"--bootstrap-server {kcli.cluster.bootstrap}",
         "Processed a total of 7 messages",
     ]

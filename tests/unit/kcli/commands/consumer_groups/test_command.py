@@ -122,7 +122,7 @@ def test_on_a_terminal_the_undo_command_is_printed(
 ) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText("y\n"))
     _, err, _ = run_command(f"{RESET} --execute", world, tmp_path)
-    way_back = r"To undo this: kcli consumer-groups undo (\S+) --bootstrap-server localhost:9092\n"
+    way_back = r"To undo this: kcli undo (\S+)\n"
     (entry,) = re.findall(way_back, err)
     assert world.committed["app"] == {("t", 0): CommittedOffset(3), ("t", 1): CommittedOffset(3)}
     assert run_command(f"undo {entry} --yes", world, tmp_path)[2] == 0

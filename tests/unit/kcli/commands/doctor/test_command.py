@@ -38,12 +38,17 @@ def test_the_page_names_every_check_once() -> None:
     assert [line.split("`")[1] for line in table.splitlines()[2:]] == [*CHECKS]
 
 
-def test_the_lines_name_the_cluster_that_the_current_context_names(tmp_path: Path) -> None:
-    """The command may be pasted in a terminal with another current context."""
+def test_the_lines_name_the_context_if_it_was_typed_and_always_in_json(tmp_path: Path) -> None:
+    """A line from JSON may run in a shell with another current context."""
     script = Script(tmp_path)
     script("broker 1\ntopic orders -:1:1")
     run(["context", "set", "my prod", "--bootstrap-server", "a:1"], None, tmp_path)
-    out, _, _ = run(["doctor"], script.world, tmp_path)
-    lines = [line for line in out.splitlines() if line.strip().startswith("kcli ")]
-    assert lines
-    assert all(line.endswith(" --context 'my prod'") for line in lines)
+
+    def last_words(*options: str) -> set[str]:
+        out, _, _ = run(["doctor", *options], script.world, tmp_path)
+        return {line.rpartition(" --")[2] for line in out.splitlines() if line.strip(' "').startswith("kcli ")}
+
+    assert last_words("--context", "my prod") == {"context 'my prod'"}
+    assert {words.rstrip('",') for words in last_words("--json")} == {"context 'my prod'"}
+    assert last_words()
+    assert "context 'my prod'" not in last_words()

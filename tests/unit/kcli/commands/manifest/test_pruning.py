@@ -116,7 +116,7 @@ def test_only_braces_say_that_a_section_is_meant_to_be_empty(place):
         "If there should be none, write acls: {}",
     ]
     place.write("topics: {}\nmanages: {topics: ['*']}")
-    assert place.data(*PRUNE)["refusals"][0].endswith("To delete all topics, use kcli topics --delete.")
+    assert place.data(*PRUNE)["refusals"][0].endswith("To delete all topics, use kcli topics delete.")
     place.write("topics: {}\nacls: {}\nmanages: {topics: [stock], users: [ann]}")
     assert [change["name"] for change in place.data(*PRUNE)["made"]] == ["User:ann", "stock"]
 

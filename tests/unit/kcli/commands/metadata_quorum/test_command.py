@@ -182,8 +182,7 @@ def test_an_error_of_the_quorum_comes_with_advice(home: Path) -> None:
     out, err, code = run(home, "remove-controller", "-i", "9", "-d", DIRECTORY, world=world)
     assert (out, code) == ("", 1)
     assert err.splitlines()[1:] == [
-        "To see the ids and directories of the voters: "
-        "kcli metadata-quorum describe --status --bootstrap-server localhost:9092"
+        "To see the ids and directories of the voters: kcli metadata-quorum describe --status"
     ]
 
 

@@ -130,7 +130,7 @@ def test_a_mixed_run_reads_the_records_it_writes(kcli: Kcli) -> None:
 @pytest.mark.parametrize("line", ["mixed --throughput 2000", "sweep --acks 1 --batch-sizes 1000"])
 def test_without_a_topic_one_is_created(kcli: Kcli, line: str) -> None:
     _, err, code = kcli(f"perf {line} --num-records 5")
-    delete = f"kcli topics --delete --topic perf-test --bootstrap-server {kcli.cluster.bootstrap}"
+    delete = f"kcli topics delete perf-test --bootstrap-server {kcli.cluster.bootstrap}"
     notice = f"Creating topic perf-test. Delete it with: {delete}"
     assert (notice in err.splitlines(), code) == (True, 0)
     assert len(kcli.cluster.values("perf-test")) == 5
