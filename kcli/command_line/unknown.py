@@ -8,7 +8,7 @@ from kcli.errors import Refused, error_message, few_of
 
 # Used instead of Kafka's messages, which claim more than is known, or mention only one group.
 REASONS = {3: "does not exist", 5: "no leader", 15: "no coordinator", 69: "no such group"}
-Failed = Mapping[FailedItem, Refused] | Mapping[TopicPartition, Refused]
+Failed = Mapping[FailedItem, Refused] | Mapping[TopicPartition, Refused] | Mapping[str, Refused]
 
 
 def error_lines(failed: Failed) -> tuple[str, ...]:

@@ -213,7 +213,11 @@ def _group(request: ConsumerRequest) -> str | None:
     help="Stop before this offset in each partition, or at its end. Without a start option, reads from the beginning.",
 )
 @shared.ends
-@click.option("--isolation-level", metavar="LEVEL", help="read_committed or read_uncommitted (default).")
+@click.option(
+    "--isolation-level",
+    metavar="LEVEL",
+    help="read_committed (default with --newest) or read_uncommitted (default otherwise).",
+)
 @range_options.filters
 @shared.printing_options(
     "One of Kafka's formatters, such as OffsetsMessageFormatter, GroupMetadataMessageFormatter or "
@@ -338,6 +342,9 @@ def _settings(settings: Mapping[str, str], request: ConsumerRequest) -> dict[str
     merged = {"client.id": CLIENT_ID} | dict(settings)
     if request.isolation_level is not None:
         merged["isolation.level"] = request.isolation_level
+    if request.newest is not None:
+        # The newest record of a key is its current value only if it is committed.
+        merged.setdefault("isolation.level", "read_committed")
     reset = merged.get("auto.offset.reset")
     if request.from_beginning and reset not in (None, "earliest"):
         raise Setup(

@@ -94,6 +94,9 @@ class TopicsRequest(NamedTuple):
         }
         return [condition for condition, is_set in flags.items() if is_set]
 
+    def selects_by_configs(self) -> bool:
+        return self.topics_with_overrides or not {plan.UNDER_MIN_ISR, plan.AT_MIN_ISR}.isdisjoint(self.conditions())
+
     def hides_internal(self) -> bool:
         """Whether one line stands for the internal topics: in kcli's own view, unless they were asked for."""
         is_asked_for = self.internal or self.topic is not None or self.topic_id is not None
@@ -244,7 +247,12 @@ def list_(admin: Admin, request: TopicsRequest) -> Report:
 def describe(admin: Admin, request: TopicsRequest) -> Report:
     if request.if_exists and request.topic is not None and request.topic_id is not None:
         print_message(ID_WINS, on_stdout=True)
-    topics, unknown_reason = _describe_details(admin, _topics_to_describe(admin, request))
+    described = _topics_to_describe(admin, request)
+    configs, config_errors = _topic_configs(admin, described)
+    # Kafka's tool fails without the configs, and some options select by them.
+    if config_errors and (request.selects_by_configs() or not options.shows_terminal_view()):
+        raise next(iter(config_errors.values()))
+    topics, unknown_reason = _describe_details(admin, described, configs)
     silent_brokers = () if unknown_reason is None else _silent_brokers(admin)
     problems = request.conditions()
     text: dict[str, list[str]] = {topic.topic.name: [] for topic in topics}
@@ -286,6 +294,7 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
         view = overview.description_text(
             shown, sizes, problems, only_configs=request.topics_with_overrides, hides_internal=request.hides_internal()
         )
+        failures += overview.unread_configs(config_errors)
         return Report(view, document, failures, alarms=views.ALARMS)
     return Report(printed, document, failures)
 
@@ -427,16 +436,29 @@ def _silent_brokers(admin: Admin) -> tuple[int, ...]:
     return tuple(int(broker.name) for broker in brokers if codes.get(broker) == ErrorCode.NETWORK_EXCEPTION)
 
 
-def _describe_details(admin: Admin, topics: Sequence[Topic]) -> tuple[tuple[TopicDescription, ...], str | None]:
-    """The topics with settings and reassignments; and why the reassignments are unknown, or None."""
+def _topic_configs(admin: Admin, topics: Sequence[Topic]) -> tuple[dict[str, Sequence[Setting]], dict[str, Refused]]:
+    """The configs of the topics, and the error for each topic whose configs could not be read."""
+    resources = [ConfigResource("topic", topic.name) for topic in topics]
+    try:
+        responses = admin.describe_configs(resources, defaults=[plan.MIN_ISR]) if resources else {}
+    except Refused as error:
+        return {}, {topic.name: error for topic in topics}
+    configs: dict[str, Sequence[Setting]] = {}
+    errors: dict[str, Refused] = {}
+    for resource, response in responses.items():
+        if isinstance(response, Refused):
+            errors[resource.name] = response
+        else:
+            configs[resource.name] = response
+    return configs, errors
+
+
+def _describe_details(
+    admin: Admin, topics: Sequence[Topic], configs: Mapping[str, Sequence[Setting]]
+) -> tuple[tuple[TopicDescription, ...], str | None]:
+    """The topics with configs and reassignments; and why the reassignments are unknown, or None."""
     if not topics:
         return (), None
-    answers = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], defaults=[plan.MIN_ISR])
-    settings: dict[str, Sequence[Setting]] = {}
-    for resource, answer in answers.items():
-        if isinstance(answer, Refused):
-            raise answer
-        settings[resource.name] = answer
     reassignments: Iterable[Reassignment] = ()
     unknown_reason = None
     try:
@@ -450,7 +472,7 @@ def _describe_details(admin: Admin, topics: Sequence[Topic]) -> tuple[tuple[Topi
             and failure.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
         ):
             unknown_reason = failure.message if isinstance(failure, Refused) else "no controller responds"
-    return plan.combine_descriptions(topics, settings.__getitem__, reassignments), unknown_reason
+    return plan.combine_descriptions(topics, lambda name: configs.get(name, ()), reassignments), unknown_reason
 
 
 def _raise_first_refusal(answers: Mapping[str, Refused | None]) -> None:

@@ -91,7 +91,7 @@ def internal_summary(partitions_by_topic: Sequence[Sequence[Partition]]) -> list
 def no_topic(expression: str | None, existing: Iterable[str]) -> list[str]:
     """Why a list is empty, with the topics that the expression may have meant."""
     if expression is None:
-        return ["There are no topics."]
+        return ["No topics are visible to this user."]
     advice = similar_topics(expression, existing)
     return labelled_lines("", f"No topic matches '{expression}'.") + (labelled_lines("", advice) if advice else [])
 

@@ -136,3 +136,12 @@ def test_on_a_terminal_a_short_form_has_no_count_and_wraps_its_sentences(kcli):
 def test_on_a_terminal_a_consumer_without_a_start_says_that_it_waits(kcli):
     lines, _ = kcli.on_terminal("consume t", until_shown=b"Waiting")
     assert lines == ["Waiting for new records. For older ones: --from-beginning, or --last 5.", "No records were read."]
+
+
+def test_newest_skips_uncommitted_records_unless_they_are_requested(kcli):
+    fill(kcli.cluster, (b"ann", b"committed"), (b"ann", b"open"))
+    kcli.cluster.stable[TopicPartition("t", 0)] = 1
+    out, err, code = kcli.consume("--key ann --newest 1")
+    assert (out, code) == (b"committed\n", 0)
+    assert "Open transactions are blocking the records of t-0 from offset 1 on" in err
+    assert kcli.consume("--key ann --newest 1 --isolation-level read_uncommitted")[0] == b"open\n"
