@@ -84,9 +84,7 @@ def test_no_offset_and_no_reset_is_a_failure() -> None:
     (effect,) = member.on_committed_offsets(0, 0, {T0: -1})
     assert isinstance(effect, Fail)
     assert effect.failure.message == "The group has no offsets of t-0, and auto.offset.reset is none"
-    assert " ".join(effect.failure.command) == (
-        "consumer-groups --group g --reset-offsets --topic t:0 --to-earliest --execute"
-    )
+    assert " ".join(effect.failure.command) == "groups reset --group g --topic t:0 --to earliest"
 
 
 def test_nothing_assigned_is_no_reason_to_ask_for_offsets() -> None:
