@@ -27,6 +27,7 @@ VERSION_0_1 = "821f4fb"
 VERSION_0_2 = "ccaefbe0"
 VERSION_0_3 = "dbd761ab"
 VERSION_0_4 = "134de107"
+VERSION_0_5 = "74891b2f"
 
 
 def through_both_releases(bench: Bench) -> str:

@@ -81,12 +81,14 @@ def rebuild(
 ) -> bytes:
     """Build a batch like the one with the header `head`, but with these records, which keep their offsets.
 
-    Base and last offset, compression, leader epoch and producer do not change. There may be no records at all: the
-    batch is still needed for the sequence number of its producer.
+    Base and last offset, compression, leader epoch and producer do not change. If no record remains, the result is that
+    of `without_records`.
 
     delete_horizon_ms  None: the batch keeps its delete horizon, if it has one
     """
     remaining = list(records)
+    if not remaining:
+        return without_records(head)
     base_timestamp = head.base_timestamp
     attributes = head.attributes
     if delete_horizon_ms is not None:
@@ -97,11 +99,20 @@ def rebuild(
         # With LogAppendTime every record has the batch's time, and its own delta is not known any more.
         delta = 0 if attributes & APPEND_TIME else timestamp - base_timestamp
         body.put_record(data, offset - head.base_offset, delta, key, value, headers)
-    largest = max((record.timestamp for record in remaining), default=head.max_timestamp)
+    largest = max(record.timestamp for record in remaining)
     changed = head._replace(
         attributes=attributes, base_timestamp=base_timestamp, max_timestamp=largest, count=len(remaining)
     )
     return assemble(changed, compression.compress(head.codec, data, level))
+
+
+def without_records(head: Header) -> bytes:
+    """The bare header that remains of a batch without its records, for its offsets and its producer's sequence.
+
+    As in Apache Kafka, it has no codec, base timestamp or delete horizon. librdkafka aborts on a compressed empty body.
+    """
+    attributes = head.attributes & (APPEND_TIME | TRANSACTIONAL | CONTROL)
+    return assemble(head._replace(attributes=attributes, base_timestamp=batch.NO_TIMESTAMP, count=0), b"")
 
 
 def cut(head: Header, records: Iterable[Record], start: int, end: int) -> bytes:

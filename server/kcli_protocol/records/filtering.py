@@ -18,7 +18,7 @@ from kcli_protocol.records.build import assemble
 
 
 def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_ms: int | None) -> bytes:
-    """The batch without the records for which `stays` is 0.
+    """The batch without the records for which `stays` is 0. At least one record must stay.
 
     body        the valid, uncompressed records
     horizon_ms  the new delete horizon; None: it has one already, or needs none
@@ -30,7 +30,7 @@ def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_
         shift = 0 if attributes & APPEND_TIME else base - horizon_ms
         parts, deltas = _shift_timestamps(body, stays, shift)
         base, attributes = horizon_ms, attributes | DELETE_HORIZON
-    if deltas and not attributes & APPEND_TIME:
+    if not attributes & APPEND_TIME:
         largest = head.base_timestamp + _largest(deltas)
     count = len(stays) - stays.count(0)
     changed = head._replace(attributes=attributes, base_timestamp=base, max_timestamp=largest, count=count)

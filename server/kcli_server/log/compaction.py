@@ -18,7 +18,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kcli_protocol.buffers import Buffer
-from kcli_protocol.records import batch, compression, fast_reader, filtering
+from kcli_protocol.records import batch, build, compression, fast_reader, filtering
 from kcli_protocol.records.batch import CONTROL, CRC_FROM, DELETE_HORIZON, HEADER_SIZE, TRANSACTIONAL, Header
 from kcli_protocol.records.fast_reader import FastRecord
 from kcli_protocol.values import value_class
@@ -200,14 +200,14 @@ class _Compactor:
             is_obsolete = txns.on_control_batch_read(head, data)
             if head.producer_id < 0 or not is_obsolete:
                 return data
-            if expired:
+            if expired or not head.count:
                 return self._without_records(head)
             if horizon is None:
                 return data
             return filtering.filter_records(head, _body(head, data), b"\1" * head.count, horizon)
         if txns.on_batch_read(head):
             return self._without_records(head)
-        if not head.count:  # an earlier round emptied it
+        if head.size == HEADER_SIZE:  # an earlier round emptied it
             return data if self._is_needed(head) else None
         return self._filter_by_marks(head, data, marks, expired, horizon)
 
@@ -238,16 +238,14 @@ class _Compactor:
             marks = marks.translate(_NO_TOMBSTONES)
         if TOMBSTONE not in marks:
             horizon = None
+        if not any(marks):
+            return self._without_records(head)
         if SUPERSEDED not in marks and horizon is None:
             return data
-        return (
-            filtering.filter_records(head, _body(head, data), marks, horizon)
-            if any(marks)
-            else self._without_records(head)
-        )
+        return filtering.filter_records(head, _body(head, data), marks, horizon)
 
     def _without_records(self, head: Header) -> bytes | None:
-        return filtering.filter_records(head, b"", b"", None) if self._is_needed(head) else None
+        return build.without_records(head) if self._is_needed(head) else None
 
     def _is_needed(self, head: Header) -> bool:
         """Whether a batch without records is still needed: for a producer's sequence or epoch, or for the end."""

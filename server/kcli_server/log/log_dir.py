@@ -14,7 +14,14 @@ from uuid import UUID
 from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import METADATA_TOPIC, DirectoryId
 from kcli_server.background.steps import Step, wait_for_thread
-from kcli_server.log import checkpoint_formats, clean_shutdown_file, file_names, log_loader, meta_properties
+from kcli_server.log import (
+    checkpoint_formats,
+    clean_shutdown_file,
+    empty_batch_repair,
+    file_names,
+    log_loader,
+    meta_properties,
+)
 from kcli_server.log.checkpoint_formats import PartitionName
 from kcli_server.log.delayed_deletion import DeleteFiles
 from kcli_server.log.durable_close import close_all
@@ -145,6 +152,8 @@ class LogDir:
             offsets = self._offsets.read_all()
             self._checkpointed = set().union(*offsets)
             self._cleaned = self._offsets.read(checkpoint_formats.CLEANED)
+            repair_marker = f"{self.path}/{empty_batch_repair.MARKER}"
+            needs_repair = not self._disk.exists(repair_marker)
             for name in self._disk.list(self.path):
                 folder = file_names.parse_folder(name)
                 if folder is None or folder.topic == METADATA_TOPIC or not self._disk.is_dir(f"{self.path}/{name}"):
@@ -160,13 +169,18 @@ class LogDir:
                         offsets.recovery_points.get(key, 0), offsets.log_starts.get(key, 0), clean=clean
                     )
                     path = f"{self.path}/{name}"
-                    log = yield from self._load_log(path, settings_of(folder.topic), starts, now_ms, timestamp_ms)
+                    settings = settings_of(folder.topic)
+                    if needs_repair and (key in self._cleaned or "compact" in settings.cleanup_policy):
+                        yield from empty_batch_repair.repair_log(self._disk, path, self._workers)
+                    log = yield from self._load_log(path, settings, starts, now_ms, timestamp_ms)
                     if log is None:
                         self._unopened.add(key)
                     else:
                         log.hw = min(max(offsets.hws.get(key, 0), log.log_start_offset), log.leo)
                         (self.futures if future else self.logs)[key] = log
                     yield None
+            if needs_repair:  # without a sync: if a crash loses the marker, the logs are checked again
+                self._disk.open(repair_marker, create=True).close()
             # A crash during recovery leaves valid checkpoints; after the first append they would not be.
             self._loaded = True
             job = self.checkpoint_job()

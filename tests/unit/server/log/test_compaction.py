@@ -284,3 +284,14 @@ def test_keys_that_do_not_fit_into_memory_wait_for_the_next_round() -> None:
         ends.append(compacted(log, cleaned_to=ends[-1], buffer_bytes=0))
     assert ends == [36, 72, 108, 120]
     assert [offset for offset, _, _ in found(log)] == list(range(60, 120))
+
+
+@pytest.mark.parametrize("codec", range(len(batch.CODECS)), ids=batch.CODECS)
+def test_an_emptied_batch_is_a_bare_header_without_a_codec(codec: int) -> None:
+    """Apache Kafka 4.4.0 writes the same header. librdkafka aborts on a compressed empty body."""
+    producer = {"producer_id": 7, "producer_epoch": 0, "base_sequence": 0}
+    log = filled(new_disk(), put(("a", "1"), codec=codec, **producer), put(("a", "2")))
+    compacted(log)
+    head = batch.verify(log.read(0, 1, log.leo).data)
+    assert (head.size, head.attributes, head.base_timestamp, head.max_timestamp) == (batch.HEADER_SIZE, 0, -1, NOW)
+    assert (head.producer_id, head.producer_epoch, head.last_sequence) == (7, 0, 0)
