@@ -202,6 +202,7 @@ class Snapshot(NamedTuple):
     topic_settings         the effective settings of each topic
     broker_settings        the settings of each broker, by name
     rates                  the bytes per second that are written to each partition, if they could be measured
+    sampled_rates          the partitions whose rates were measured over less than a minute
     hanging_transactions   open transactions that no coordinator will end
     blocking_transactions  open transactions that hold up readers of committed records
     quotas                 of users and clients
@@ -237,6 +238,7 @@ class Snapshot(NamedTuple):
     broker_settings: Mapping[int, Mapping[str, Setting]] = {}
     directories: Mapping[int, tuple[LogDirectory, ...]] = {}
     rates: Mapping[TopicPartition, int] = {}
+    sampled_rates: frozenset[TopicPartition] = frozenset()
     topic_use: tuple[TopicUse, ...] = ()
     groups: tuple[GroupProgress, ...] | None = None
     hanging_transactions: tuple[HangingTransaction, ...] = ()

@@ -101,8 +101,8 @@ def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
 def rates(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     reachable = snapshot.reachable
     leaders = {key: row.leader for key, row in snapshot.partitions if row.leader in reachable}
-    rates = write_rates(admin, leaders) if leaders else {}
-    return lambda snapshot: snapshot._replace(rates=rates)
+    rates = write_rates(admin, leaders)
+    return lambda snapshot: snapshot._replace(rates=rates.by_partition, sampled_rates=rates.sampled)
 
 
 def use_of_topics(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:

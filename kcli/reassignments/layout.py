@@ -8,9 +8,11 @@ from kcli.client.admin import Admin
 from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.reassignments import queries
 from kcli.reassignments.model import ClusterLayout, Release, ReplicaLayout
+from kcli.reassignments.plan import broker_health
 from kcli.reassignments.plan.controller_rules import release_of
 from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
 from kcli.reassignments.plan.partition_status import LogDirs
+from kcli.reassignments.plan.rates import WriteRates
 from kcli.reassignments.rates import WINDOW_MS, write_rates
 
 
@@ -30,8 +32,10 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
     answering = {key: leader for key, leader in leaders.items() if leader is not None and log_dirs.get(leader)}
     layout = build_layout(cluster.brokers, partitions, log_dirs)
     release = query_release(admin)
+    rates = WriteRates() if window_ms is None else write_rates(admin, answering, window_ms)
     layout = layout._replace(
-        rates={} if window_ms is None else write_rates(admin, answering, window_ms),
+        rates=rates.by_partition,
+        sampled=rates.sampled,
         release=release,
         unregistered=unregistered_brokers(admin, release, layout.dead_brokers),
     )
@@ -58,15 +62,17 @@ def build_layout(
     live_brokers: Iterable[Broker], partitions: Mapping[TopicPartition, Partition], log_dirs: LogDirs
 ) -> ReplicaLayout:
     """The layout that these answers of a cluster describe, without write rates."""
-    return ReplicaLayout(
+    layout = ReplicaLayout(
         {broker.id: broker for broker in live_brokers},
         {key: partition.replicas for key, partition in partitions.items()},
         _sizes(log_dirs, {key: partition.leader for key, partition in partitions.items()}),
         {key: partition.isr for key, partition in partitions.items()},
-        disks=broker_disks(log_dirs),
-        log_dirs=log_dirs,
         cordoned=cordoned_brokers(log_dirs),
     )
+    log_dirs = broker_health.after_catching_up(log_dirs, broker_health.lagging_replicas(layout), layout.sizes)
+    layout = layout._replace(disks=broker_disks(log_dirs), log_dirs=log_dirs)
+    with_unlisted_replicas = broker_health.brokers_with_unlisted_replicas(layout)
+    return layout._replace(unhealthy=broker_health.unhealthy_brokers(layout, with_unlisted_replicas))
 
 
 def _sizes(log_dirs: LogDirs, leaders: Mapping[TopicPartition, int | None]) -> dict[TopicPartition, int]:

@@ -29,6 +29,17 @@ class Release(Enum):
     KRAFT_4_4 = "KRaft 4.4"
 
 
+class BrokerProblem(Enum):
+    """Why a broker is not healthy, or not fully known. Each value completes "Broker 1 ..."."""
+
+    NOT_ALIVE = "is not alive"
+    OFFLINE_DIRECTORY = "has an offline log directory"
+    UNLISTED_REPLICAS = "has replicas in a log directory that it does not report"
+    UNKNOWN_DISKS = "does not report its disk space"
+    NO_RACK = "has no broker.rack, unlike other brokers"
+    REFILLING = "has replicas that are still catching up"
+
+
 class Disk(NamedTuple):
     """The bytes that the log directories of a broker can hold in all, and how many of them are free."""
 
@@ -68,12 +79,14 @@ class ReplicaLayout(NamedTuple):
     sizes         the size of one replica in bytes, if it is known
     isr           the in-sync replicas, if they are known
     rates         the bytes per second that are written to a partition, if that is known
-    disks         the disks of the brokers that report them
+    sampled       the partitions whose rates were measured over less than a minute
+    disks         the disks of the brokers that report them. Here and in `log_dirs`, lagging replicas have full size
     cordoned      the brokers that accept no new replicas
     log_dirs      the log directories of the live brokers; None for one that does not report them
     release       the release of the controller
     unregistered  the brokers that have replicas, but are known to have no registration
     moving        the partitions that are being reassigned
+    unhealthy     the result of `plan/broker_health.py` for the cluster before any planned move
     """
 
     brokers: Mapping[int, Broker]
@@ -88,11 +101,18 @@ class ReplicaLayout(NamedTuple):
     unregistered: frozenset[int] = frozenset()
     moving: frozenset[TopicPartition] = frozenset()
     policy: Policy = Policy()
+    sampled: frozenset[TopicPartition] = frozenset()
+    unhealthy: Mapping[int, BrokerProblem] = {}
+
+    @property
+    def eligible_brokers(self) -> frozenset[int]:
+        """The brokers that may get replicas, if necessary."""
+        return frozenset(self.brokers.keys() - self.cordoned - self.policy.excluded)
 
     @property
     def open_brokers(self) -> frozenset[int]:
-        """The brokers that may get replicas."""
-        return frozenset(self.brokers.keys() - self.cordoned - self.policy.excluded)
+        """The brokers that take part in a balance."""
+        return self.eligible_brokers.difference(self.unhealthy)
 
     @property
     def dead_brokers(self) -> frozenset[int]:

@@ -12,6 +12,7 @@ from kcli.reassignments.plan.rates import (
     MIN_SAMPLED_BYTES,
     LogHistory,
     LogSample,
+    WriteRates,
     sampled_rate,
     window_rate,
     write_rate,
@@ -27,9 +28,7 @@ CLEANUP_POLICY = "cleanup.policy"
 REMOTE_STORAGE = "remote.storage.enable"
 
 
-def write_rates(
-    admin: Admin, leaders: Mapping[TopicPartition, int | None], window_ms: int = WINDOW_MS
-) -> dict[TopicPartition, int]:
+def write_rates(admin: Admin, leaders: Mapping[TopicPartition, int | None], window_ms: int = WINDOW_MS) -> WriteRates:
     """The bytes per second that are written to these partitions. One whose rate cannot be measured is absent.
 
     Each leader gets a few requests for all its partitions together. Unless all logs are small, this takes SAMPLE_MS.
@@ -38,9 +37,7 @@ def write_rates(
     histories = _histories(admin, live_leaders, window_ms)
     large = {key: live_leaders[key] for key, history in histories.items() if history.sample.size >= MIN_SAMPLED_BYTES}
     rates = {key: window_rate(history, window_ms) for key, history in histories.items() if key not in large}
-    if not large:
-        return rates
-    sampled_ms = max(histories[key].sample.time_ms for key in large)
+    sampled_ms = max((histories[key].sample.time_ms for key in large), default=0)
     samples = _later_samples(admin, large, sampled_ms)
     growing = [key for key, sample in samples.items() if sample.end > histories[key].sample.end]
     recent = _positions(admin, dict.fromkeys(growing, sampled_ms - MAX_TIMESTAMP_AGE_MS))
@@ -48,7 +45,10 @@ def write_rates(
         is_recent = key in recent and recent[key].offset >= 0
         if (rate := write_rate(histories[key], sample, window_ms, has_recent_timestamp=is_recent)) is not None:
             rates[key] = rate
-    return rates
+    return WriteRates(
+        by_partition={key: rate.bytes_per_s for key, rate in rates.items()},
+        sampled=frozenset(key for key, rate in rates.items() if rate.is_sampled),
+    )
 
 
 def current_write_rates(admin: Admin, leaders: Mapping[TopicPartition, int | None]) -> dict[TopicPartition, int]:

@@ -5,14 +5,14 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.reassignments.model import BrokerLoad, MovePreview
+from kcli.reassignments.model import BrokerLoad, Disk, MovePreview, ReplicaLayout
 from kcli.reassignments.plan.comparison import Balance, Comparison, Weight, total_weight
 from kcli.report import printable
 from kcli.text.tables import table_lines, table_width
 from kcli.text.units import count_of, format_duration, format_size
 
 COLUMNS = 80
-PICTURE_HEADINGS = ("BROKER", "", "DISK", "TRAFFIC", "LEADERS", "REPLICAS")
+PICTURE_HEADINGS = ("BROKER", "", "DISK", "FULL", "TRAFFIC", "LEADERS", "REPLICAS")
 NO_BREAK = "\N{NO-BREAK SPACE}"
 MAX_BAR_WIDTH = 12
 MAX_LABEL_WIDTH = 16
@@ -95,25 +95,37 @@ def _picture(comparison: Comparison) -> list[str]:
     layout = comparison.before.layout
     groups = _groups(comparison)
     has_capacities = all(broker in layout.disks and layout.disks[broker].capacity for broker in layout.brokers)
-    rows = list[tuple[str, str, Weight]]()
+    rows = list[tuple[str, str, Weight, str]]()
     levels = list[tuple[float, float, float]]()
     for labels, brokers in groups:
         capacity = sum(layout.disks[broker].capacity if has_capacities else 1 for broker in brokers)
         for label, moment, balance in zip(labels, comparison._fields, comparison, strict=True):
             weight = total_weight(balance.weights[broker] for broker in brokers)
-            rows.append((_shortened(label), moment, weight))
+            rows.append((_shortened(label), moment, weight, _percent(_disk_usage(balance.layout, brokers))))
             count = len(brokers)
             levels.append(((weight.size or 0) / capacity, (weight.traffic or 0) / count, weight.leaders / count))
     peaks = [max(column) for column in zip(*levels, strict=True)]
-    figures = [(_amount(weight.size), _amount(weight.traffic, "/s"), str(weight.leaders)) for _, _, weight in rows]
+    figures = [(_amount(weight.size), _amount(weight.traffic, "/s"), str(weight.leaders)) for _, _, weight, _ in rows]
     for width in range(MAX_BAR_WIDTH, 0, -1):
-        cells = [
-            (label, moment, *map(_bar_cell, own_levels, peaks, own_figures, [width] * 3), str(weight.replicas))
-            for (label, moment, weight), own_levels, own_figures in zip(rows, levels, figures, strict=True)
-        ]
+        cells = []
+        for (label, moment, weight, usage), own_levels, own_figures in zip(rows, levels, figures, strict=True):
+            disk, traffic, leaders = map(_bar_cell, own_levels, peaks, own_figures, [width] * 3)
+            cells.append((label, moment, disk, usage, traffic, leaders, str(weight.replicas)))
         if table_width([PICTURE_HEADINGS, *cells]) <= COLUMNS:
             break
     return table_lines(PICTURE_HEADINGS, cells)
+
+
+def _disk_usage(layout: ReplicaLayout, brokers: Sequence[int]) -> float | None:
+    """The used fraction of the disks of these brokers, including files that are not Kafka's; None if it is unknown."""
+    disks = [layout.disks.get(broker, Disk(0, 0)) for broker in brokers]
+    if not all(disk.capacity for disk in disks):
+        return None
+    return 1 - sum(disk.free for disk in disks) / sum(disk.capacity for disk in disks)
+
+
+def _percent(fraction: float | None) -> str:
+    return "?" if fraction is None else f"{fraction:.0%}"
 
 
 def _bar_cell(level: float, peak: float, figure: str, width: int) -> str:
@@ -167,7 +179,7 @@ def _measures(balance: Balance) -> dict[str, float | None]:
         return dict.fromkeys(MEASURES)
     return {
         "disk": round(skew.replicas.disk, 3) if layout.sizes else None,
-        "traffic": round(skew.replicas.traffic, 3) if layout.rates else None,
+        "traffic": round(skew.replicas.traffic, 3) if len(layout.rates) > len(layout.sampled) else None,
         "leaderTraffic": round(skew.leaders.traffic, 3) if layout.rates else None,
         "partitionsInTooFewRacks": len(skew.in_uneven_racks),
     }
@@ -197,8 +209,8 @@ def preview_data(effects: MovePreview, comparison: Comparison, notes: Sequence[s
             {
                 "broker": row.broker,
                 "rack": row.rack,
-                "before": _load_data(row.before, comparison.before.weights[row.broker]),
-                "after": _load_data(row.after, comparison.after.weights[row.broker]),
+                "before": _load_data(row.broker, row.before, comparison.before),
+                "after": _load_data(row.broker, row.after, comparison.after),
                 "incoming": row.incoming if are_sizes_known else None,
                 "free": row.free,
             }
@@ -209,11 +221,14 @@ def preview_data(effects: MovePreview, comparison: Comparison, notes: Sequence[s
     }
 
 
-def _load_data(load: BrokerLoad, weight: Weight) -> dict[str, object]:
+def _load_data(broker: int, load: BrokerLoad, balance: Balance) -> dict[str, object]:
+    weight = balance.weights[broker]
+    usage = _disk_usage(balance.layout, [broker])
     return {
         "replicas": load.replicas,
         "leaders": load.leaders,
         "bytes": weight.size,
+        "diskUsedPercent": None if usage is None else round(100 * usage, 1),
         "writeBytesPerSecond": weight.traffic,
         "leaderWriteBytesPerSecond": weight.leader_traffic,
     }

@@ -15,25 +15,28 @@ from kcli.printing import print_result
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
-from kcli.reassignments.plan.disk_order import order_by_disks
+from kcli.reassignments.plan.disk_order import DiskSpace, disk_spaces, order_by_disks
 from kcli.reassignments.plan.disks import DiskMove, balance_directories, drain_directories
+from kcli.reassignments.plan.obstacles import left_out_brokers
 from kcli.reassignments.plan.partition_status import replica_sizes
+from kcli.reassignments.plan.preview import full_disk_warnings
 from kcli.report import Report
 from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_duration, format_size
 
-HEADINGS = ("BROKER", "DIRECTORY", "REPLICAS", "SIZE", "CAPACITY")
+HEADINGS = ("BROKER", "DIRECTORY", "REPLICAS", "SIZE", "CAPACITY", "FULL")
 SNAPSHOT_ADVICE = "Use a snapshot from 'kcli reassign snapshot', which includes them."
 
 
 class DirectoryChange(NamedTuple):
-    """The number and the size of the replicas in a log directory, before and after a plan."""
+    """The number and the size of the replicas in a log directory, and its space, before and after a plan."""
 
     broker: int
     path: str
     replicas: tuple[int, int]
     size: tuple[int, int]
     capacity: int | None
+    spaces: tuple[DiskSpace, ...]  # empty if the broker does not report them
 
 
 def drain_disks(admin: Admin | None, paths_by_broker: Cordons, plan_options: PlanOptions) -> Report:
@@ -62,9 +65,11 @@ def balance_disks(admin: Admin | None, scope: BalanceScope, plan_options: PlanOp
         _check_snapshot(cluster, log_dirs)
     layout = scope.restrict(cluster.layout)
     max_bytes = math.inf if scope.max_bytes is None else scope.max_bytes
-    moves = balance_directories(log_dirs, scope.topics(layout), max_bytes, layout.policy)
+    healthy = {broker: directories for broker, directories in log_dirs.items() if broker not in layout.unhealthy}
+    moves = balance_directories(healthy, scope.topics(layout), max_bytes, layout.policy)
     shown = {broker: directories for broker, directories in log_dirs.items() if len(directories) > 1}
-    return _show_and_execute(admin, "balance", "Balance disks", cluster, shown, moves, plan_options)
+    notes = [*left_out_brokers(layout)]
+    return _show_and_execute(admin, "balance", "Balance disks", cluster, shown, moves, plan_options, notes=notes)
 
 
 def _read_directories(
@@ -102,6 +107,7 @@ def _show_and_execute(
     moves: Sequence[DiskMove],
     plan_options: PlanOptions,
     cordons: Cordons = NO_CORDONS,
+    notes: Sequence[str] = (),
 ) -> Report:
     # A log that no partition has is about to be deleted.
     moves = [move for move in moves if move.broker in cluster.layout.partitions.get(move.key, ())]
@@ -125,12 +131,20 @@ def _show_and_execute(
         for move in moves
     ]
     print_result(_preview_text(title, _costs(copies, apply_options), changes), nl=False, text_only=True)
+    spaces = {(change.broker, change.path): change.spaces[-1] for change in changes if change.spaces}
+    warnings = [*full_disk_warnings(spaces, cluster.layout.policy.max_disk)]
     # A run warns by itself, with the present write rates.
     if apply_options.throttle > 0 and not plan_options.is_carried_out:
-        for warning in throttle_warnings(copies, apply_options.throttle):
-            print_result(f"\nWarning: {warning}\n", nl=False, text_only=True)
+        warnings += throttle_warnings(copies, apply_options.throttle)
+    for line in (*notes, *(f"Warning: {warning}" for warning in warnings)):
+        print_result(f"\n{line}\n", nl=False, text_only=True)
     plan = ReassignmentPlan(order.targets, cluster.cluster_id, former, cordons).for_topics(cluster.topic_ids)
-    data = {"action": action, "directories": [_change_data(change) for change in changes]}
+    data = {
+        "action": action,
+        "directories": [_change_data(change) for change in changes],
+        "notes": list(notes),
+        "warnings": warnings,
+    }
     return write_and_execute(admin, plan, data, plan_options)
 
 
@@ -143,16 +157,22 @@ def _directory_changes(
         for path, sign in ((move.source, -1), (move.destination, 1)):
             added_replicas[move.broker, path] += sign
             added_bytes[move.broker, path] += sign * move.size
+    spaces = disk_spaces({broker: tuple(directories) for broker, directories in log_dirs.items()})
     changes = []
     for broker, directories in sorted(log_dirs.items()):
         for directory in (directory for directory in directories if not directory.error_code):
             key = (broker, directory.path)
             count = len(directory.replicas)
             size = sum(row.size for row in directory.replicas)
-            capacity = directory.total_bytes if directory.total_bytes > 0 else None
-            changes.append(
-                DirectoryChange(*key, (count, count + added_replicas[key]), (size, size + added_bytes[key]), capacity)
+            space = spaces.get(key)
+            change = DirectoryChange(
+                *key,
+                replicas=(count, count + added_replicas[key]),
+                size=(size, size + added_bytes[key]),
+                capacity=directory.total_bytes if directory.total_bytes > 0 else None,
+                spaces=(space, space._replace(used=space.used + added_bytes[key])) if space else (),
             )
+            changes.append(change)
     return changes
 
 
@@ -176,6 +196,7 @@ def _preview_text(title: str, costs: str, changes: Sequence[DirectoryChange]) ->
             " -> ".join(map(str, dict.fromkeys(change.replicas))),
             " -> ".join(map(format_size, dict.fromkeys(change.size))),
             "-" if change.capacity is None else format_size(change.capacity),
+            " -> ".join(dict.fromkeys(f"{space.used / space.capacity:.0%}" for space in change.spaces)) or "-",
         )
         for change in changes
     ]

@@ -97,6 +97,7 @@ def drain(admin: Admin | None, places: Cordons, successor: int | None, plan_opti
     def explain(comparison: Comparison) -> Iterator[str]:
         if successor is not None:
             yield from obstacles.held_by_successor(comparison.before.layout, brokers, successor)
+        yield from obstacles.unhealthy_destinations(comparison, [*brokers, successor])
 
     planner = Planner("drain", title, make_moves, skip_leaderless=True, explain=explain, cordons=places)
     return show_and_execute(admin, planner, plan_options)
@@ -123,7 +124,9 @@ def set_rf(
     def make_moves(layout: ReplicaLayout) -> Moves:
         return replica_placement.set_replication_factor(layout, expression, factor)
 
-    planner = Planner("set-rf", f"Replication factor {factor} for {expression}", make_moves)
+    planner = Planner(
+        "set-rf", f"Replication factor {factor} for {expression}", make_moves, explain=obstacles.unhealthy_destinations
+    )
     return show_and_execute(admin, planner, plan_options)
 
 
@@ -160,7 +163,8 @@ class BalanceRequest(NamedTuple):
 
     def explain(self, comparison: Comparison) -> Iterator[str]:
         yield from replica_placement.unused_expressions(comparison.before.layout, self.scope.exclude_topic)
-        yield from obstacles.left_out_brokers(comparison.after.layout)
+        yield from obstacles.left_out_brokers(comparison.before.layout)
+        yield from obstacles.fixed_partitions(comparison.before.layout)
         if self.by == "replicas":
             return
         yield from obstacles.unknown_weights(comparison.after.layout)
@@ -224,7 +228,7 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
     """Rebalance disk usage, traffic, leaders and topics across brokers, copying as little data as possible.
 
     Also repairs partitions that violate rack awareness or a placement rule. The most useful reassignments come first.
-    No data is copied for gains that are within measurement noise.
+    No data is copied for gains that are within measurement noise, or to or from a broker that is not healthy.
     """
     request.check()
     if request.disks:
@@ -256,4 +260,5 @@ def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
             print_message(line)
         return moves
 
-    return show_and_execute(admin, Planner("place", f"Place by {rules_file.path}", make_moves), plan_options)
+    planner = Planner("place", f"Place by {rules_file.path}", make_moves, explain=obstacles.unhealthy_destinations)
+    return show_and_execute(admin, planner, plan_options)

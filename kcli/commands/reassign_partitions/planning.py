@@ -27,13 +27,12 @@ from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
 from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.plan import obstacles, replica_placement
 from kcli.reassignments.plan.comparison import Comparison, compare
-from kcli.reassignments.plan.directories import order_moves
+from kcli.reassignments.plan.directories import layout_after, order_moves
 from kcli.reassignments.plan.partition_status import leaders_by_partition
-from kcli.reassignments.plan.preview import copy_warnings, preview
+from kcli.reassignments.plan.preview import copy_warnings, disk_limit_warnings, preview
 from kcli.reassignments.policy import RulesFile
 from kcli.reassignments.queries import min_in_sync_replicas
 from kcli.reassignments.rates import WINDOW_MS, current_write_rates
-from kcli.reassignments.throttles import warn_of_throttles
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
 from kcli.text.units import count_of
@@ -269,8 +268,11 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         moves_per_broker=plan_options.apply_options.pace.moves_per_broker,
         min_isr=min_isr,
     )
-    effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves)))
-    comparison = compare(layout, moves)
+    planned_layout = layout_after(layout, order) if moves else layout
+    is_limit_given = plan_options.apply_options.disk_limit is not None
+    disk_warnings = disk_limit_warnings(planned_layout, effects.brokers, is_limit_given=is_limit_given)
+    effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves), *disk_warnings))
+    comparison = compare(layout, planned_layout)
     notes = [
         *obstacles.added_brokers(current.layout, layout),
         *_origin_of_rules(plan_options.rules_file),
@@ -319,8 +321,6 @@ def write_and_execute(
         "applied": None,
     }
     if admin is None or not (has_changes and _is_confirmed(admin, plan, plan_options)):
-        if admin is not None:
-            warn_of_throttles(admin)
         if plan_options.plan_file is None and not plan_options.yes:
             dry_runs.mark_as_dry_run()
         return Report(_next_step(plan_options) if has_changes else "", data, failures)

@@ -6,6 +6,7 @@ from kcli.client.admin import Admin
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.plan.snapshots import snapshot_document, snapshot_text
 from kcli.commands.reassign_partitions.planning import query_cluster, window_option
+from kcli.reassignments.plan.broker_health import problem_sentences
 from kcli.reassignments.plan.obstacles import unknown_weights
 from kcli.report import Report
 
@@ -24,4 +25,5 @@ def snapshot(admin: Admin, window_ms: int | None) -> Report:
     """Print brokers and partitions with their sizes and produce rates as JSON, for offline planning."""
     cluster, min_isr, _ = query_cluster(admin, window_ms)
     document = snapshot_document(cluster, min_isr)
-    return Report(snapshot_text(document), document, advice="\n".join(unknown_weights(cluster.layout)) or None)
+    notes = [*problem_sentences(cluster.layout, cluster.layout.unhealthy), *unknown_weights(cluster.layout)]
+    return Report(snapshot_text(document), document, advice="\n".join(notes) or None)

@@ -8,7 +8,7 @@ from kcli.reassignments.model import ReplicaLayout
 def replica_layout(snapshot: Snapshot) -> ReplicaLayout:
     live_brokers = [broker for broker in snapshot.brokers if not broker.fenced]
     layout = build_layout(live_brokers, dict(snapshot.partitions), snapshot.directories)
-    return layout._replace(rates=snapshot.rates, policy=snapshot.policy)
+    return layout._replace(rates=snapshot.rates, sampled=snapshot.sampled_rates, policy=snapshot.policy)
 
 
 def are_sizes_known(snapshot: Snapshot) -> bool:

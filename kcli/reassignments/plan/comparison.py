@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from kcli.reassignments.model import Moves, ReplicaLayout
+from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.plan.balancing.skew import Skew, measure_skew
 
 
@@ -23,7 +23,7 @@ class Weight(NamedTuple):
 
 
 class Balance(NamedTuple):
-    """A layout with the weight of each live broker. Its skew is None if no broker may get replicas."""
+    """A layout with the weight of each live broker. Its skew is None if no broker takes part in a balance."""
 
     layout: ReplicaLayout
     weights: Mapping[int, Weight]
@@ -35,12 +35,11 @@ class Comparison(NamedTuple):
     after: Balance
 
 
-def compare(layout: ReplicaLayout, moves: Moves) -> Comparison:
+def compare(layout: ReplicaLayout, new_layout: ReplicaLayout) -> Comparison:
     """A broker that the plan empties has no share in the balance afterwards."""
     before = Balance(layout, broker_weights(layout), _skew(layout))
-    if not moves:
+    if new_layout is layout:
         return Comparison(before, before)
-    new_layout = layout.after(moves)
     weights = broker_weights(new_layout)
     emptied = {broker for broker, weight in weights.items() if not weight.replicas and before.weights[broker].replicas}
     skew = _skew(new_layout._replace(cordoned=layout.cordoned | emptied))

@@ -8,8 +8,10 @@ from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.plan.balancing import copyable_partitions, reorderable_partitions
+from kcli.reassignments.plan.balancing.assignment import NEGLIGIBLE_BYTES
 from kcli.reassignments.plan.balancing.skew import Overload, UnevenLeaders
-from kcli.reassignments.plan.comparison import Balance
+from kcli.reassignments.plan.broker_health import brokers_text, problem_sentences
+from kcli.reassignments.plan.comparison import Balance, Comparison
 from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 from kcli.text.units import format_size
 
@@ -30,17 +32,50 @@ def unknown_weights(layout: ReplicaLayout) -> Iterator[str]:
         if unknown := layout.partitions.keys() - amounts.keys():
             partitions = _partitions(unknown) if amounts else "all partitions"
             yield f"The {name} of {partitions} is unknown and was ignored for balancing."
-    if layout.disks and (brokers := layout.open_brokers - layout.disks.keys()):
-        yield f"The capacity of {_brokers(brokers)} is unknown, so all disks are assumed to be the same size."
+    if sampled := [key for key in layout.sampled if layout.sizes.get(key, 0) > NEGLIGIBLE_BYTES]:
+        yield (
+            f"The produce rate of {_partitions(sampled)} was measured over less than a minute, so it affects only "
+            "the choice of leaders."
+        )
 
 
 def left_out_brokers(layout: ReplicaLayout) -> Iterator[str]:
-    states = {"cordoned": layout.cordoned, "not alive": layout.dead_brokers, "excluded": layout.policy.excluded}
+    states = {
+        "cordoned": layout.cordoned,
+        "excluded": layout.policy.excluded,
+        "not healthy or not fully known": layout.unhealthy.keys(),
+    }
     for state, brokers in states.items():
         if brokers:
-            yield f"Not included in the balance ({state}): {_brokers(brokers)}."
+            yield f"Not included in the balance ({state}): {brokers_text(brokers)}."
+    yield from problem_sentences(layout, layout.unhealthy)
+
+
+def fixed_partitions(layout: ReplicaLayout) -> Iterator[str]:
     if fixed := layout.partitions.keys() - copyable_partitions(layout, reorderable_partitions(layout)):
-        yield f"Not moved, because one of their replicas is on a dead or cordoned broker: {_partitions(fixed)}."
+        yield f"Not moved, because a replica is out of sync, or on a dead or cordoned broker: {_partitions(fixed)}."
+
+
+def unhealthy_destinations(comparison: Comparison, chosen: Collection[int | None] = ()) -> Iterator[str]:
+    """The unhealthy brokers that a plan has avoided, and those that it has had to use.
+
+    chosen  the brokers that the user has specified to be drained, or to replace them
+    """
+    layout = comparison.before.layout
+    if not layout.unhealthy:
+        return
+    after = comparison.after.layout.partitions
+    receivers = {
+        broker for key, replicas in layout.partitions.items() for broker in after[key] if broker not in replicas
+    }
+    avoided = layout.unhealthy.keys() - receivers - {*chosen}
+    used = layout.unhealthy.keys() & receivers
+    if avoided and receivers:
+        yield f"No replicas go to {brokers_text(avoided)}."
+        yield from problem_sentences(layout, avoided)
+    if needed := used.difference(chosen):
+        yield f"Some replicas go to {brokers_text(needed)}, because no healthy broker can take them."
+    yield from problem_sentences(layout, used)
 
 
 def demoted_brokers(demotions: Mapping[int, str | None]) -> Iterator[str]:
@@ -63,7 +98,7 @@ def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartit
 
 def added_brokers(layout: ReplicaLayout, grown: ReplicaLayout) -> Iterator[str]:
     if added := grown.brokers.keys() - layout.brokers.keys():
-        yield f"This plan assumes that you add {_brokers(added)}."
+        yield f"This plan assumes that you add {brokers_text(added)}."
 
 
 def held_by_successor(layout: ReplicaLayout, leaving: Collection[int], successor: int) -> Iterator[str]:
@@ -81,6 +116,8 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
     if balance.skew is None:
         return
     advice = restriction and f"A plan without {restriction} may do better."
+    if unhealthy := balance.layout.unhealthy:
+        advice = f"A plan that includes {brokers_text(unhealthy)} may do better."
     faults = {
         "Unevenly spread across racks": balance.skew.in_uneven_racks,
         "In violation of their placement rules": balance.skew.misplaced,
@@ -128,7 +165,7 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
             f"{_remedy_for_heavy_partition(topic)}"
         )
     if overload.without_room:
-        return f"{fact} No log directory on {_brokers(overload.without_room)} has enough space within --max-disk."
+        return f"{fact} No log directory on {brokers_text(overload.without_room)} has enough space within --max-disk."
     if advice:
         return f"{fact} {advice}"
     return fact if overload.load == LEADER_TRAFFIC else f"{fact} {NOT_WORTH_COPIES}"
@@ -136,7 +173,3 @@ def _overload_text(overload: Overload, advice: str | None) -> str:
 
 def _partitions(keys: Collection[TopicPartition]) -> str:
     return few_of([str(key) for key in sorted(keys)], most=MAX_NAMED)
-
-
-def _brokers(brokers: Collection[int]) -> str:
-    return f"broker{'s' if len(brokers) > 1 else ''} {few_of([str(broker) for broker in sorted(brokers)])}"

@@ -6,7 +6,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli.reassignments.model import BrokerChange, BrokerLoad, Disk, MovePreview, ReplicaLayout, Replicas
+from kcli.reassignments.plan.broker_health import brokers_text
 from kcli.reassignments.plan.copies import MOVES_PER_BROKER, Copy, copy_seconds, throttle_warnings
+from kcli.reassignments.plan.directories import planned_log_dirs
+from kcli.reassignments.plan.disk_order import Directory, DiskSpace, disk_spaces
 from kcli.reassignments.plan.racks import crowding
 from kcli.reassignments.plan.replica_placement import BrokerLoads
 from kcli.text.units import count_of, format_size
@@ -126,6 +129,30 @@ def _low_disk_space(rows: Sequence[BrokerChange], disks: Mapping[int, Disk]) -> 
             yield f"broker {row.broker} does not have enough disk space: it needs another {format_size(-row.free)}"
         elif row.free < LOW_DISK_SPACE * disks[row.broker].capacity:
             yield f"broker {row.broker} would have only {format_size(row.free)} left"
+
+
+def disk_limit_warnings(
+    planned_layout: ReplicaLayout, changes: Sequence[BrokerChange], *, is_limit_given: bool
+) -> Iterator[str]:
+    """Warnings about the disks for which a plan cannot keep --max-disk.
+
+    Brokers before Kafka 3.3 report no disk space. If none does, that is worth a warning only if the user set a limit.
+    """
+    max_disk = planned_layout.policy.max_disk
+    yield from full_disk_warnings(disk_spaces(planned_log_dirs(planned_layout)), max_disk)
+    unmeasured = [change.broker for change in changes if change.incoming and change.free is None]
+    if unmeasured and (is_limit_given or planned_layout.disks):
+        yield f"--max-disk cannot be checked, because the disk space of {brokers_text(unmeasured)} is unknown"
+
+
+def full_disk_warnings(spaces: Mapping[Directory, DiskSpace], max_disk: float) -> Iterator[str]:
+    full_disks = [
+        f"{path} on broker {broker} ({space.used / space.capacity:.0%})"
+        for (broker, path), space in sorted(spaces.items(), key=lambda entry: -entry[1].used / entry[1].capacity)
+        if space.room(max_disk) < 0
+    ]
+    if full_disks:
+        yield f"these disks stay above --max-disk ({100 * max_disk:g}%): {few_of(full_disks, most=MAX_NAMED)}"
 
 
 def copy_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:

@@ -1,16 +1,33 @@
 """How many bytes per second are written to a partition, from its offsets, timestamps and size.
 
 The mean over a window is the better measure: the records since its start, times the mean size of a record. Where the
-log cannot tell that, the growth between two samples is used.
+log cannot tell that, the growth between two samples is used. Producers write in bursts, so such a rate, like any that
+covers only seconds, is marked as sampled, and no replica is copied because of it.
 """
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
 
 # A smaller log is not worth the wait for a second sample.
 MIN_SAMPLED_BYTES = 1_000_000
 _MIN_AGE_MS = 1000
+# A rate that covers less time than this is only a sample.
+_MIN_SPAN_MS = 60_000
+
+
+class Rate(NamedTuple):
+    bytes_per_s: int
+    is_sampled: bool
+
+
+class WriteRates(NamedTuple):
+    """The bytes per second of the partitions whose rates are known, and the partitions whose rates are samples."""
+
+    by_partition: Mapping[TopicPartition, int] = {}
+    sampled: frozenset[TopicPartition] = frozenset()
 
 
 class LogSample(NamedTuple):
@@ -53,15 +70,15 @@ class LogHistory(NamedTuple):
         return self.is_compacted or is_cut or self.window_start.timestamp_ms > self.sample.time_ms
 
 
-def window_rate(history: LogHistory, window_ms: int) -> int:
+def window_rate(history: LogHistory, window_ms: int) -> Rate:
     """The mean rate in the window, or since the first record of a partition that is younger."""
     if history.window_start.offset < 0:
-        return 0
+        return Rate(0, is_sampled=window_ms < _MIN_SPAN_MS)
     span_ms = window_ms
     if history.window_start.offset == 0 and not history.is_misleading:
         span_ms = max(_MIN_AGE_MS, history.sample.time_ms - history.window_start.timestamp_ms)
     records = max(0, history.sample.end - history.window_start.offset)
-    return round(records * history.record_size * 1000 / span_ms)
+    return Rate(round(records * history.record_size * 1000 / span_ms), is_sampled=span_ms < _MIN_SPAN_MS)
 
 
 def sampled_rate(history: LogHistory, later: LogSample) -> int | None:
@@ -75,9 +92,11 @@ def sampled_rate(history: LogHistory, later: LogSample) -> int | None:
     return round(written * 1000 / max(1, later.time_ms - history.sample.time_ms))
 
 
-def write_rate(history: LogHistory, later: LogSample, window_ms: int, *, has_recent_timestamp: bool) -> int | None:
+def write_rate(history: LogHistory, later: LogSample, window_ms: int, *, has_recent_timestamp: bool) -> Rate | None:
     """The better of the two rates. A log that grows without recent timestamps is written with old ones, or none."""
-    has_old_timestamps = later.end > history.sample.end and not has_recent_timestamp
-    if history.is_misleading or has_old_timestamps:
-        return sampled_rate(history, later)
+    is_growing = later.end > history.sample.end
+    is_idle = not is_growing and history.window_start.offset < 0
+    if (history.is_misleading and not is_idle) or (is_growing and not has_recent_timestamp):
+        rate = sampled_rate(history, later)
+        return None if rate is None else Rate(rate, is_sampled=True)
     return window_rate(history, window_ms)

@@ -11,12 +11,10 @@ from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 from kcli.reassignments.model import Moves, Placement, PlacementRule, ReplicaLayout, Replicas, TopicRule
 from kcli.reassignments.plan import balancing
+from kcli.reassignments.plan.broker_health import brokers_text
 from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 from kcli.reassignments.plan.directories import layout_after, order_moves
 from kcli.text.spelling import did_you_mean
-
-# An advice names no more topics than this.
-MAX_NAMED = 10
 
 
 class BrokerLoads:
@@ -67,7 +65,7 @@ def drain(layout: ReplicaLayout, leaving: Collection[int], successor: int | None
         layout = layout_after(layout, order)
     placements = _within_rules(layout, placements)
     if impossible := _impossible(layout, placements):
-        raise _too_few_brokers(layout, impossible, placements)
+        raise _cannot_place(layout, impossible[0], placements[impossible[0]], leaving)
     return replaced | _place(layout, placements)
 
 
@@ -128,32 +126,23 @@ def _impossible(layout: ReplicaLayout, placements: Mapping[TopicPartition, Place
     )
 
 
-def _cannot_place(layout: ReplicaLayout, key: TopicPartition, placement: Placement) -> Failure:
+def _cannot_place(
+    layout: ReplicaLayout, key: TopicPartition, placement: Placement, leaving: Collection[int] = ()
+) -> Failure:
+    """The advice never lowers a replication factor: a broker that is missing now may be back in a minute."""
     usable = _usable(layout, key, placement)
     message = f"{key} cannot have {placement.factor} replica(s): {len(usable)} broker(s) are eligible"
-    if len(usable) < placement.factor <= len(placement.brokers):
-        cordoned = sorted(placement.brokers - usable)
-        advice = f"Cordoned: {', '.join(map(str, cordoned))}. Add a broker, or remove a cordon:"
-        return Failure(message, advice, command=_lift_cordon(cordoned[0]))
+    if placement.factor > len(usable):
+        if dead := layout.allowed_brokers(key.topic, layout.dead_brokers.difference(leaving, layout.unregistered)):
+            return Failure(message, f"Wait for {brokers_text(dead)} to come back, or add a broker.")
+        if placement.factor <= len(placement.brokers):
+            cordoned = sorted(placement.brokers - usable)
+            advice = f"Cordoned: {', '.join(map(str, cordoned))}. Add a broker, or remove a cordon:"
+            return Failure(message, advice, command=_lift_cordon(cordoned[0]))
+    if leaving and key.topic not in layout.policy.rules:
+        return Failure(message, "Add a broker first.")
     reason = "The placement rules allow" if key.topic in layout.policy.rules else "Their ids"
     return Failure(message, f"{reason}: {', '.join(map(str, sorted(usable))) or 'none'}.")
-
-
-def _too_few_brokers(
-    layout: ReplicaLayout, impossible: Sequence[TopicPartition], placements: Mapping[TopicPartition, Placement]
-) -> Failure:
-    """The failure of a drain that would leave partitions with more replicas than brokers."""
-    failure = _cannot_place(layout, impossible[0], placements[impossible[0]])
-    if failure.command or impossible[0].topic in layout.policy.rules:
-        return failure
-    factor = min(len(_usable(layout, key, placements[key])) for key in impossible)
-    if not factor:
-        return Failure(failure.message, "Add a broker first.")
-    topics = sorted({topic for topic, _ in impossible})
-    names = "|".join(name.replace(".", r"\.") for name in topics[:MAX_NAMED])
-    more = f" (and for {len(topics) - MAX_NAMED} more topics)" if len(topics) > MAX_NAMED else ""
-    command = ("reassign", "set-rf", "--topic", names, str(factor), "--execute")
-    return Failure(failure.message, f"Add a broker, or reduce the replication factor first{more}:", command=command)
 
 
 def set_replication_factor(layout: ReplicaLayout, topics: str, factor: int) -> Moves:

@@ -22,7 +22,7 @@ class BalanceScope(NamedTuple):
             advice = "Remove cordoned.log.dirs from the brokers that you want to keep."
             raise Failure("All brokers are cordoned: there is nothing to balance", advice)
         layout = layout.with_policy(tolerance=self.tolerance or TOLERANCE, excluded=self.exclude_brokers)
-        if not layout.open_brokers:
+        if not layout.eligible_brokers:
             raise Failure("All brokers are excluded or cordoned: there is nothing to balance", "Exclude fewer brokers.")
         return layout
 

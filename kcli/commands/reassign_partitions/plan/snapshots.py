@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from statistics import median_low
 from typing import Any
@@ -10,7 +10,8 @@ from typing import Any
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, ReplicaKey, StoredReplica
 from kcli.errors import Setup
-from kcli.reassignments.model import ClusterLayout, Disk, Policy, ReplicaLayout
+from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk, Policy, ReplicaLayout
+from kcli.reassignments.plan.broker_health import unhealthy_brokers
 from kcli.reassignments.plan.directories import broker_disks, cordoned_brokers
 from kcli.reassignments.plan.disk_order import is_disk
 from kcli.reassignments.plan.documents import MAX_INT
@@ -64,6 +65,7 @@ def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
         "freeBytes": free,
         "cordoned": broker in layout.cordoned,
         **({"demoted": True} if broker in layout.policy.demoted else {}),
+        **({"unlistedReplicas": True} if layout.unhealthy.get(broker) is BrokerProblem.UNLISTED_REPLICAS else {}),
         "directories": directories,
     }
 
@@ -78,6 +80,8 @@ def _partition_row(cluster: ClusterLayout, key: TopicPartition, paths: Mapping[R
         "bytes": layout.sizes.get(key),
         "writeBytesPerSecond": layout.rates.get(key),
     }
+    if key in layout.sampled:
+        row["sampled"] = True
     if {*layout.isr.get(key, replicas)} != {*replicas}:
         row["isr"] = list(layout.isr[key])
     if key in cluster.leaderless:
@@ -118,6 +122,7 @@ def _is_valid_partition(row: Any) -> bool:
         and ((rate := row.get("writeBytesPerSecond")) is None or (type(rate) in (int, float) and 0 <= rate <= MAX_LONG))
         and ("isr" not in row or _are_broker_ids(row["isr"]))
         and type(row.get("offline", False)) is bool
+        and type(row.get("sampled", False)) is bool
         and type(paths := row.get("directories", [])) is list
         and all(path is None or type(path) is str for path in paths)
     )
@@ -142,10 +147,13 @@ def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
     for key, size in sizes.items():
         for broker in rows[key]["replicas"]:
             used[broker] += size
-    log_dirs = _log_dirs(alive, rows, used)
+    lagging = _refilling_brokers(alive, rows)
+    log_dirs = _log_dirs(alive, rows, used, lagging)
     # The sizes of a whole broker count, so that editing them is enough for a broker with one directory.
     disks = broker_disks(log_dirs) | {
-        broker: Disk(capacity, _known(row, "freeBytes", max(0, capacity - used[broker])))
+        broker: Disk(
+            capacity, _free_bytes(capacity, _known(row, "freeBytes", -1), used[broker], is_lagging=broker in lagging)
+        )
         for broker, row in alive.items()
         if (capacity := row.get("capacityBytes"))
     }
@@ -159,6 +167,11 @@ def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
         cordoned=cordoned_brokers(log_dirs) | {broker for broker, row in alive.items() if row.get("cordoned")},
         log_dirs=log_dirs,
         policy=Policy(demoted=frozenset(row["id"] for row in document["brokers"] if row.get("demoted"))),
+    )
+    with_unlisted_replicas = {broker for broker, row in alive.items() if row.get("unlistedReplicas")}
+    layout = layout._replace(
+        sampled=frozenset(key for key in layout.rates if rows[key].get("sampled")),
+        unhealthy=unhealthy_brokers(layout, with_unlisted_replicas),
     )
     leaderless = frozenset(key for key, row in rows.items() if row.get("offline"))
     return ClusterLayout(document.get("clusterId"), layout, leaderless)
@@ -179,8 +192,32 @@ def _known(row: Row, field: str, default: int) -> int:
     return default if row.get(field) is None else int(row[field])
 
 
+def _refilling_brokers(brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row]) -> set[int]:
+    """The brokers with replicas that are out of sync. Beside an offline directory, these are lost and need no space."""
+    lagging = {broker for row in partitions.values() if "isr" in row for broker in {*row["replicas"]} - {*row["isr"]}}
+    return {
+        broker
+        for broker in lagging & brokers.keys()
+        if all(entry.get("online", True) for entry in brokers[broker].get("directories", ()))
+    }
+
+
+def _free_bytes(capacity: int, reported: int, replica_bytes: int, *, is_lagging: bool) -> int:
+    """The free space, if it is not reported (-1), is what the replicas leave.
+
+    That also limits the space beside lagging replicas, which snapshots of kcli 0.5 and earlier did not reserve.
+    """
+    remaining = max(0, capacity - replica_bytes)
+    if reported < 0:
+        return remaining
+    return min(reported, remaining) if is_lagging else reported
+
+
 def _log_dirs(
-    brokers: Mapping[int, Row], partitions: Mapping[TopicPartition, Row], used: Mapping[int, int]
+    brokers: Mapping[int, Row],
+    partitions: Mapping[TopicPartition, Row],
+    used: Mapping[int, int],
+    lagging: Collection[int],
 ) -> dict[int, tuple[LogDirectory, ...] | None]:
     """A replica for which the snapshot names no directory is in the only one of its broker, or in none."""
     listed = {
@@ -194,7 +231,10 @@ def _log_dirs(
         for broker in stored.keys() & row["replicas"]:
             if path := named_paths.get(broker) or only_paths.get(broker):
                 stored[broker][path].append(replica)
-    return {broker: _filled(listed[broker], stored[broker], used[broker]) or None for broker in brokers}
+    return {
+        broker: _filled(listed[broker], stored[broker], used[broker], is_lagging=broker in lagging) or None
+        for broker in brokers
+    }
 
 
 def _directory(entry: Row) -> LogDirectory:
@@ -209,7 +249,11 @@ def _directory(entry: Row) -> LogDirectory:
 
 
 def _filled(
-    directories: Sequence[LogDirectory], stored: Mapping[str, Sequence[StoredReplica]], broker_bytes: int
+    directories: Sequence[LogDirectory],
+    stored: Mapping[str, Sequence[StoredReplica]],
+    broker_bytes: int,
+    *,
+    is_lagging: bool,
 ) -> tuple[LogDirectory, ...]:
     """The directories with their replicas.
 
@@ -222,9 +266,9 @@ def _filled(
     for directory in directories:
         replicas = tuple(stored.get(directory.path, ()))
         free = directory.usable_bytes
-        if free < 0 < directory.total_bytes:
+        if directory.total_bytes > 0:
             used = sum(replica.size for replica in replicas) + unplaced_bytes * directory.total_bytes // capacity
-            free = max(0, directory.total_bytes - used)
+            free = _free_bytes(directory.total_bytes, free, used, is_lagging=is_lagging)
         filled.append(directory._replace(replicas=replicas, usable_bytes=free))
     return tuple(filled)
 

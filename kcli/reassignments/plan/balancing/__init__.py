@@ -30,6 +30,7 @@ from kcli.reassignments.plan.balancing.noise import Standing, standing, worth_in
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
 from kcli.reassignments.plan.balancing.search import Search, is_improvement
+from kcli.reassignments.plan.broker_health import lagging_replicas
 from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 from kcli.reassignments.plan.directories import layout_after, order_moves
 
@@ -126,9 +127,10 @@ def reorderable_partitions(layout: ReplicaLayout, topics: Collection[str] | None
 
 
 def copyable_partitions(layout: ReplicaLayout, reorderable: Collection[TopicPartition]) -> frozenset[TopicPartition]:
-    """A partition with a dead replica stays where it is: most releases would wait for that replica to end its move."""
+    """A partition with a dead or lagging replica stays: most releases would wait for that replica to end its move."""
     alive = {*layout.brokers}
-    return frozenset(key for key in reorderable if alive.issuperset(layout.partitions[key]))
+    lagging = {replica.key for replica in lagging_replicas(layout)}
+    return frozenset(key for key in reorderable if alive.issuperset(layout.partitions[key])) - lagging
 
 
 def copied_bytes(layout: ReplicaLayout, moves: Moves) -> int:
@@ -180,7 +182,7 @@ def _search_once(layout: ReplicaLayout, scope: _Scope) -> _Pass:
     copyable = numbered.partitions(scope.copyable)
     replicas = ReplicaAssignment(numbered, max_bytes=scope.max_bytes, reuses_space=scope.reuses_space)
     replicas.repair(copyable)
-    start = standing(replicas)
+    start = standing(numbered, replicas)
     repaired_bytes = sum(numbered.sizes[move.partition] for move in replicas.log)
     if scope.copies_only_repairs:
         copyable = [partition for partition in copyable if not _has_weight(layout, numbered.keys[partition])]
@@ -279,8 +281,9 @@ def _with_fewer_copies(layout: ReplicaLayout, moves: Moves, scope: _Scope) -> Mo
 def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
     """The changes that give partitions their placements with the fewest copies, the largest partitions first.
 
-    Every replica that may stay does. The new ones go where they balance the cluster best. A placement must allow enough
-    brokers that hold its partition already, or are open.
+    Every replica that may stay does. The new ones go where they balance the cluster best, and to an unhealthy broker
+    only if racks or disks leave no choice. A placement must allow enough brokers that hold its partition already, or
+    are eligible.
     """
     if not placements:
         return {}
@@ -288,7 +291,7 @@ def place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement])
     unplaced = (replicas for key, replicas in layout.partitions.items() if key not in placements)
     # A broker that has to give up all its replicas has no share in the balance.
     staying = frozenset[int]().union(*allowed_sets, *unplaced)
-    numbered = NumberedLayout(layout, layout.open_brokers & staying)
+    numbered = NumberedLayout(layout, layout.eligible_brokers & staying)
     placed = {partition: placements[key] for partition, key in enumerate(numbered.keys) if key in placements}
     numbers = {brokers: frozenset(numbered.numbers(brokers)) for brokers in allowed_sets}
     replicas = ReplicaAssignment(

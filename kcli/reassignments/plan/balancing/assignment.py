@@ -75,7 +75,7 @@ class Assignment:
         self.room = problem.room
         self.is_of_leaders = problem.room is None
         self.sizes = [0] * len(layout.sizes) if self.is_of_leaders else layout.sizes
-        self.rates = layout.rates
+        self.rates = layout.leader_rates if self.is_of_leaders else layout.rates
         self.topics = layout.topics
         self.spare_bytes = max_bytes
         self.log: list[Move] = []

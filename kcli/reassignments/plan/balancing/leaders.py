@@ -36,7 +36,7 @@ def leader_assignment(
     for partition in movable if layout.demoted or layout.rule_leaders else ():
         candidates[partition] = layout.possible_leaders(partition, replicas[partition])
         assigned[partition] = first_leader(partition, candidates[partition])
-    open_brokers = layout.open - layout.demoted
+    open_brokers = layout.open - layout.demoted - layout.unhealthy
 
     def destinations(partition: int, _: int) -> Sequence[int]:
         brokers = candidates[partition]

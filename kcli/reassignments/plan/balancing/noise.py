@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from kcli.reassignments.plan.balancing.assignment import Assignment
 from kcli.reassignments.plan.balancing.goals import VIOLATION_WEIGHTS, Load, Measures
+from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 
 # How far the size and the write rate of a partition may be from those at the last plan.
 SIZE_NOISE = 0.02
@@ -46,10 +47,13 @@ class Standing(NamedTuple):
     mean_bytes: float
 
 
-def standing(assignment: Assignment) -> Standing:
+def standing(layout: NumberedLayout, assignment: Assignment) -> Standing:
+    """The assignment ignores sampled rates. That traffic may be just what the idle brokers carry, so it is noise."""
+    sampled_share = (sum(layout.leader_rates) - sum(layout.rates)) / max(1, sum(layout.rates))
+    traffic = _ranked(assignment, assignment.traffic, assignment.rates, RATE_NOISE)
     return Standing(
         disks=_ranked(assignment, assignment.disk, assignment.sizes, SIZE_NOISE),
-        traffic=_ranked(assignment, assignment.traffic, assignment.rates, RATE_NOISE),
+        traffic=[load._replace(noise=load.noise + load.ratio * sampled_share) for load in traffic],
         measures=assignment.measures(),
         limits=assignment.limits,
         topic_count=len(assignment.topic_counts),

@@ -15,6 +15,9 @@ class NumberedLayout:
     The heaviest partition has the number 0, so names decide nothing but ties.
 
     capacities    of each broker; 0 if it is not open, and 1 for the open ones unless all of them report their disks
+    rates         of each partition; 0 if it is only a sample, which must not decide where replicas go
+    leader_rates  the same with the samples, because a change of leaders copies nothing
+    unchanged     the brokers that a balance takes nothing from, not even to repair a hard rule
     replicas      of each partition, the preferred leader first
     rule_brokers  for each topic with a placement rule, the brokers that may hold it
     rule_leaders  for each topic whose rule names leaders, these in the order of preference
@@ -26,14 +29,16 @@ class NumberedLayout:
         self._broker_numbers = {broker_id: number for number, broker_id in enumerate(self.broker_ids)}
         self.open = frozenset(self.numbers(open_brokers))
         self.demoted = frozenset(self.numbers(layout.policy.demoted))
-        self.excluded = frozenset(self.numbers(layout.policy.excluded))
+        self.unhealthy = frozenset(self.numbers(layout.unhealthy))
+        self.unchanged = self.unhealthy.union(self.numbers(layout.policy.excluded))
         self.racks = _numbered(map(layout.rack, self.broker_ids))
 
         sizes = layout.sizes
-        rates = layout.rates
+        rates = {**layout.rates, **dict.fromkeys(layout.sampled, 0)}
         self.keys = sorted(layout.partitions, key=lambda key: (-sizes.get(key, 0), -rates.get(key, 0), key))
         self.sizes = [sizes.get(key, 0) for key in self.keys]
         self.rates = [rates.get(key, 0) for key in self.keys]
+        self.leader_rates = [layout.rates.get(key, 0) for key in self.keys]
         self.topics = _numbered(topic for topic, _ in self.keys)
         self.topic_names = [*dict.fromkeys(topic for topic, _ in self.keys)]
         self.replicas = [[self._broker_numbers[broker] for broker in layout.partitions[key]] for key in self.keys]

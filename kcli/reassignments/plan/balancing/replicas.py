@@ -5,11 +5,12 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import product
 
 from kcli.errors import Failure, few_of
-from kcli.reassignments.model import Moves
+from kcli.reassignments.model import BrokerProblem, Moves
 from kcli.reassignments.plan.balancing.assignment import Assignment, Problem
 from kcli.reassignments.plan.balancing.goals import MIXED_DISKS_REPLICA_LIMITS, REPLICA_LIMITS
 from kcli.reassignments.plan.balancing.numbered import NumberedLayout
 from kcli.reassignments.plan.balancing.room import Room
+from kcli.reassignments.plan.broker_health import problem_sentences
 from kcli.text.units import format_size
 
 
@@ -37,6 +38,12 @@ class ReplicaAssignment(Assignment):
             if topic in layout.rule_brokers
         } | dict(placements)
         self._rack_bits = [1 << rack for rack in layout.racks]
+        # A broker that lacks a rack which the others have may be in any of their racks.
+        self._possible_racks = [
+            -1 if layout.source.unhealthy.get(broker_id) is BrokerProblem.NO_RACK else rack
+            for broker_id, rack in zip(layout.broker_ids, self._rack_bits, strict=True)
+        ]
+        self._last_resorts = layout.open & layout.unhealthy
         self._known_destinations = dict[tuple[int, frozenset[int]], list[int]]()
         room = Room(layout, reuses_space=reuses_space)
         assigned = [[*replicas] for replicas in layout.replicas]
@@ -78,13 +85,18 @@ class ReplicaAssignment(Assignment):
             others = [rack_bits[broker] for broker in self.assigned[partition] if broker != source]
             other_racks = sum({rack for rack in others if others.count(rack) > others.count(rack_bits[source])})
         brokers = self._brokers_outside(other_racks, partition)
+        if self._last_resorts and source not in self._last_resorts:
+            brokers = self._healthy(brokers)
         return self._keeping_a_leader(partition, brokers, source) if self._layout.demoted else brokers
+
+    def _healthy(self, brokers: Iterable[int]) -> list[int]:
+        return [broker for broker in brokers if broker not in self._last_resorts]
 
     def _brokers_outside(self, racks: int, partition: int) -> list[int]:
         """The brokers that may get a partition, without those of some racks, which are given as a set of bits."""
         allowed = self._allowed.get(partition, self.open)
         if (brokers := self._known_destinations.get((racks, allowed))) is None:
-            brokers = sorted(broker for broker in allowed & self.open if not self._rack_bits[broker] & racks)
+            brokers = sorted(broker for broker in allowed & self.open if not self._possible_racks[broker] & racks)
             self._known_destinations[racks, allowed] = brokers
         return brokers
 
@@ -136,9 +148,9 @@ class ReplicaAssignment(Assignment):
         return [] if allowed is None else [broker for broker in self.assigned[partition] if broker not in allowed]
 
     def faulty_replicas(self, partition: int) -> list[int]:
-        """The replicas of which one has to move for a hard rule. Those on excluded brokers stay."""
+        """The replicas of which one has to move for a hard rule. Those on excluded or unhealthy brokers stay."""
         brokers = self.misplaced_replicas(partition) or self.crowded_replicas(partition)
-        return brokers and [broker for broker in brokers if broker not in self._layout.excluded]
+        return brokers and [broker for broker in brokers if broker not in self._layout.unchanged]
 
     def repair(self, partitions: Iterable[int]) -> None:
         """Move the replicas that break a hard rule, as far as disks and the limit of bytes allow."""
@@ -186,15 +198,20 @@ class ReplicaAssignment(Assignment):
         """Add replicas up to `factor`, each in a rack with the fewest. It fails if no disk there has room for one."""
         while len(self.assigned[partition]) < factor:
             destinations = self._brokers_in_emptiest_racks(partition)
-            _, destination = self.cheapest(partition, destinations)
+            _, destination = self.cheapest(partition, self._healthy(destinations))
             if destination is None:
-                topic, number = self._layout.keys[partition]
-                raise Failure(
-                    (
-                        f"{topic}-{number} is {format_size(self.sizes[partition])} and would fill every disk beyond "
-                        f"{100 * self._layout.source.policy.max_disk:g}% on all eligible brokers: "
-                        f"{few_of(self._layout.ids(destinations))}"
-                    ),
-                    "Add a broker or a disk, shorten the retention of large topics, or raise --max-disk.",
-                )
+                _, destination = self.cheapest(partition, destinations)
+            if destination is None:
+                raise self._no_room(partition, destinations)
             self.add(partition, destination)
+
+    def _no_room(self, partition: int, destinations: Sequence[int]) -> Failure:
+        layout = self._layout.source
+        broker_ids = self._layout.ids(destinations)
+        # Lagging replicas explain why a disk that looks empty has no space, and a dead broker may have some.
+        problems = problem_sentences(layout, layout.unhealthy.keys() & {*broker_ids, *layout.dead_brokers})
+        return Failure(
+            f"{self._layout.keys[partition]} is {format_size(self.sizes[partition])} and would fill every disk beyond "
+            f"{100 * layout.policy.max_disk:g}% on all eligible brokers: {few_of(broker_ids)}",
+            " ".join([*problems, "Add a broker or a disk, or raise --max-disk."]),
+        )

@@ -54,7 +54,7 @@ class UnevenLeaders(NamedTuple):
 class Skew(NamedTuple):
     """The measures of replicas and of preferred leaders, each with its limits.
 
-    Brokers that are down, cordoned or excluded are left out. Unknown sizes and rates count as 0.
+    Brokers that are unhealthy, cordoned or excluded are left out. Unknown sizes and rates count as 0.
 
     in_uneven_racks  the partitions that could be spread more evenly over the racks
     misplaced        those with a replica on a broker that their placement rule does not allow
@@ -89,7 +89,7 @@ def measure_skew(layout: ReplicaLayout) -> Skew:
         overloads=(
             *_overload("disk", numbered, replicas, replicas.disk, numbered.sizes),
             *_overload("traffic", numbered, replicas, replicas.traffic, numbered.rates),
-            *_overload("leader traffic", numbered, leaders, leaders.traffic, numbered.rates),
+            *_overload("leader traffic", numbered, leaders, leaders.traffic, leaders.rates),
         ),
         uneven_leaders=_uneven_leaders(numbered, leaders),
     )
@@ -112,9 +112,9 @@ def _uneven_leaders(layout: NumberedLayout, leaders: Assignment) -> UnevenLeader
     led = [partition for partition, leader in enumerate(leaders.assigned) if not lacking.isdisjoint(leader)]
     if not led:
         return UnevenLeaders(tuple(sorted(uneven)))
-    busiest = max(led, key=layout.rates.__getitem__)
+    busiest = max(led, key=leaders.rates.__getitem__)
     share = round(leaders.traffic.shares[leaders.assigned[busiest][0]])
-    return UnevenLeaders(tuple(sorted(uneven)), layout.keys[busiest], layout.rates[busiest], share)
+    return UnevenLeaders(tuple(sorted(uneven)), layout.keys[busiest], leaders.rates[busiest], share)
 
 
 def _overload(

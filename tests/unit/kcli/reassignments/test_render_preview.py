@@ -3,34 +3,37 @@
 import pytest
 
 from kcli.client.model import Broker, TopicPartition
-from kcli.reassignments.model import ReplicaLayout
+from kcli.reassignments.model import Disk, ReplicaLayout
 from kcli.reassignments.plan.comparison import compare
+from kcli.reassignments.plan.directories import layout_after, order_moves
 from kcli.reassignments.plan.preview import preview
 from kcli.reassignments.render_preview import preview_text
 
 
-def lines(racks, size=10**9, rate=10**6):
-    """Each broker has a partition; that of the first one moves to the last."""
+def lines(racks, size=10**9, rate=10**6, has_disks=True):
+    """Each broker has a partition; that of the first one moves to the last. Other files take a fifth of a disk."""
     brokers = {broker: Broker(broker, "", 0, rack) for broker, rack in enumerate(racks)}
     partitions = {("t", broker): (broker,) for broker in brokers}
     layout = ReplicaLayout(
         brokers, partitions, dict.fromkeys(partitions, size), rates=dict.fromkeys(partitions, rate) if rate else {}
     )
+    layout = layout._replace(disks=dict.fromkeys(brokers if has_disks else (), Disk(10 * size, free=7 * size)))
     moves = {TopicPartition("t", 0): (len(racks) - 1,)}
-    return preview_text("Plan", preview(layout, moves), compare(layout, moves), [], None).splitlines()
+    comparison = compare(layout, layout_after(layout, order_moves(layout, moves)))
+    return preview_text("Plan", preview(layout, moves), comparison, [], None).splitlines()
 
 
 def test_more_than_20_brokers_are_summed_up_by_rack():
     assert lines("ab" * 11)[2:11] == [
-        "BROKER              DISK              TRAFFIC             LEADERS      REPLICAS",
-        "rack a      before  ####.... 11.0 GB  ####.... 11.0 MB/s  ####.... 11  11",
-        "11 brokers  after   ####.... 10.0 GB  ####.... 10.0 MB/s  ####.... 10  10",
-        "rack b      before  ####.... 11.0 GB  ####.... 11.0 MB/s  ####.... 11  11",
-        "11 brokers  after   ####.... 12.0 GB  ####.... 12.0 MB/s  ####.... 12  12",
-        "0           before  ####.... 1.0 GB   ####.... 1.0 MB/s   ####.... 1   1",
-        "rack a      after   ........ 0 B      ........ 0 B/s      ........ 0   0",
-        "21          before  ####.... 1.0 GB   ####.... 1.0 MB/s   ####.... 1   1",
-        "rack b      after   ######## 2.0 GB   ######## 2.0 MB/s   ######## 2   2",
+        "BROKER              DISK            FULL  TRAFFIC           LEADERS    REPLICAS",
+        "rack a      before  ###... 11.0 GB  30%   ###... 11.0 MB/s  ###... 11  11",
+        "11 brokers  after   ###... 10.0 GB  29%   ###... 10.0 MB/s  ###... 10  10",
+        "rack b      before  ###... 11.0 GB  30%   ###... 11.0 MB/s  ###... 11  11",
+        "11 brokers  after   ###... 12.0 GB  31%   ###... 12.0 MB/s  ###... 12  12",
+        "0           before  ###... 1.0 GB   30%   ###... 1.0 MB/s   ###... 1   1",
+        "rack a      after   ...... 0 B      20%   ...... 0 B/s      ...... 0   0",
+        "21          before  ###... 1.0 GB   30%   ###... 1.0 MB/s   ###... 1   1",
+        "rack b      after   ###### 2.0 GB   40%   ###### 2.0 MB/s   ###### 2   2",
     ]
 
 
@@ -43,15 +46,6 @@ def test_the_picture_fits_a_terminal(racks):
     assert len(text) <= 24
 
 
-def test_unknown_traffic_is_not_shown_as_zero():
-    assert lines([None, None], rate=None)[3].split() == [
-        "0",
-        "before",
-        "######......",
-        "1.0",
-        "GB",
-        "?",
-        "######......",
-        "1",
-        "1",
-    ]
+def test_unknown_traffic_and_disk_usage_are_not_shown_as_zero():
+    text = lines([None, None], rate=None, has_disks=False)
+    assert text[3] == "0       before  ######...... 1.0 GB  ?     ?        ######...... 1  1"

@@ -11,7 +11,7 @@ from kcli.commands.reassign_partitions.plan import snapshots
 from kcli.commands.reassign_partitions.planning import read_snapshot
 from kcli.errors import Setup
 from kcli.files import documents
-from kcli.reassignments.model import ClusterLayout, Disk, Policy, ReplicaLayout
+from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk, Policy, ReplicaLayout
 
 ORDERS, LOST = TopicPartition("orders", 0), TopicPartition("lost", 0)
 STORED = (StoredReplica(*ORDERS, 500, 0, False),)
@@ -25,6 +25,13 @@ CLUSTER = ClusterLayout(
         rates={ORDERS: 20},
         disks={1: Disk(2000, 900)},
         cordoned=frozenset({2}),
+        sampled=frozenset({ORDERS}),
+        unhealthy={
+            1: BrokerProblem.OFFLINE_DIRECTORY,
+            2: BrokerProblem.UNLISTED_REPLICAS,
+            3: BrokerProblem.UNKNOWN_DISKS,
+            9: BrokerProblem.NOT_ALIVE,
+        },
         policy=Policy(demoted=frozenset({3})),
         log_dirs={
             1: (

@@ -26,7 +26,7 @@ def test_a_hot_partition_is_named_if_its_leader_has_no_room_for_its_part_of_othe
         TopicPartition("orders", partition): 300_000 for partition in range(6)
     }
     layout = ReplicaLayout(brokers, dict.fromkeys(rates, (0, 1, 2)), dict.fromkeys(rates, 0), rates=rates)
-    assert [*missed_goals(compare(layout, balance(layout)).after, None)] == [
+    assert [*missed_goals(compare(layout, layout.after(balance(layout))).after, None)] == [
         "The leaders of orders remain unbalanced. The cause is hot-0, which alone receives 900.0 kB/s; a broker's "
         "fair share of leader traffic is 900.0 kB/s. Add partitions to hot, or use keys that are distributed more "
         "evenly."
@@ -38,7 +38,7 @@ def advice_for(topic, sizes):
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
     partitions = {TopicPartition(topic, index): (index % 3,) for index in range(len(sizes))}
     layout = ReplicaLayout(brokers, partitions, dict(zip(partitions, sizes, strict=True)))
-    return " ".join(missed_goals(compare(layout, balance(layout)).after, None))
+    return " ".join(missed_goals(compare(layout, layout.after(balance(layout))).after, None))
 
 
 @pytest.mark.parametrize(

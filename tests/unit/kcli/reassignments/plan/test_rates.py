@@ -3,7 +3,7 @@
 import pytest
 
 from kcli.client.model.offsets import LogPosition
-from kcli.reassignments.plan.rates import LogHistory, LogSample, write_rate
+from kcli.reassignments.plan.rates import LogHistory, LogSample, Rate, write_rate
 
 HOUR, NOW = 3_600_000, 1_700_000_000_000
 NONE_IN_WINDOW = LogPosition(-1)
@@ -17,40 +17,45 @@ def rate(window_start, later=GROWN, *, start=0, is_compacted=False, recent=True)
 
 
 def test_the_rate_is_the_mean_over_the_window():
-    assert rate(LogPosition(6400, NOW - HOUR)) == 1000
+    assert rate(LogPosition(6400, NOW - HOUR)) == Rate(1000, is_sampled=False)
 
 
 def test_a_pause_in_the_window_lowers_the_mean():
-    assert rate(LogPosition(6400, NOW - 5000), UNCHANGED, recent=False) == 1000
+    assert rate(LogPosition(6400, NOW - 5000), UNCHANGED, recent=False) == Rate(1000, is_sampled=False)
 
 
 def test_a_partition_that_is_younger_than_the_window_is_measured_since_its_first_record():
-    assert rate(LogPosition(0, NOW - 5000)) == 2_000_000
+    assert rate(LogPosition(0, NOW - 100_000)) == Rate(100_000, is_sampled=False)
 
 
-def test_an_idle_partition_has_no_writes():
-    assert rate(NONE_IN_WINDOW, UNCHANGED, recent=False) == 0
+def test_the_rate_of_a_partition_that_is_only_seconds_old_is_a_sample():
+    assert rate(LogPosition(0, NOW - 5000)) == Rate(2_000_000, is_sampled=True)
+
+
+@pytest.mark.parametrize("is_compacted", [False, True])
+def test_an_idle_partition_has_no_writes(is_compacted):
+    assert rate(NONE_IN_WINDOW, UNCHANGED, is_compacted=is_compacted, recent=False) == Rate(0, is_sampled=False)
 
 
 @pytest.mark.parametrize("window_start", [NONE_IN_WINDOW, LogPosition(9000, NOW - HOUR)])
 def test_a_partition_that_is_written_with_old_timestamps_is_sampled(window_start):
-    assert rate(window_start, recent=False) == 50_000
+    assert rate(window_start, recent=False) == Rate(50_000, is_sampled=True)
 
 
 def test_a_partition_with_a_timestamp_in_the_future_is_sampled():
-    assert rate(LogPosition(3, NOW + HOUR)) == 50_000
+    assert rate(LogPosition(3, NOW + HOUR)) == Rate(50_000, is_sampled=True)
 
 
 def test_a_compacted_partition_is_sampled():
-    assert rate(LogPosition(6400, NOW - HOUR), is_compacted=True) == 50_000
+    assert rate(LogPosition(6400, NOW - HOUR), is_compacted=True) == Rate(50_000, is_sampled=True)
 
 
 def test_a_partition_whose_records_are_deleted_as_they_are_read_is_sampled():
-    assert rate(LogPosition(9990, NOW - 200), start=9990) == 50_000
+    assert rate(LogPosition(9990, NOW - 200), start=9990) == Rate(50_000, is_sampled=True)
 
 
 def test_if_retention_deletes_a_segment_between_the_samples_the_offsets_tell_the_rate():
-    assert rate(NONE_IN_WINDOW, GROWN._replace(size=5_000_000), recent=False) == 50_000
+    assert rate(NONE_IN_WINDOW, GROWN._replace(size=5_000_000), recent=False) == Rate(50_000, is_sampled=True)
 
 
 def test_a_compaction_between_the_samples_leaves_the_rate_unknown():

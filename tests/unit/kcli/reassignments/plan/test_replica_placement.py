@@ -241,26 +241,17 @@ def test_impossible_plans_are_refused(plan: Callable[[ReplicaLayout], object], w
     assert refused.value.message.startswith(words)
 
 
-def test_an_impossible_drain_is_refused_with_advice() -> None:
-    layout = text("0:123 1:312 2:12", "1 2 3")
-    layout = layout._replace(partitions={**layout.partitions, TopicPartition("a.b", 5): (1, 2, 3)})
-    with pytest.raises(Failure) as refused:
-        drain(layout, [2])
-    assert refused.value.lines == (
-        "a.b-5 cannot have 3 replica(s): 2 broker(s) are eligible",
-        "Add a broker, or reduce the replication factor first:",
-    )
-    assert refused.value.command == ("reassign", "set-rf", "--topic", r"a\.b|t", "2", "--execute")
-    after = layout.after(set_replication_factor(layout, r"a\.b|t", 2))
-    assert 2 not in {broker for row in after.after(drain(after, [2])).partitions.values() for broker in row}
+def test_an_impossible_drain_does_not_advise_a_lower_replication_factor() -> None:
+    with pytest.raises(Failure) as failure:
+        drain(text("0:123 1:312 2:12", "1 2 3"), [2])
+    assert failure.value.lines == ("t-0 cannot have 3 replica(s): 2 broker(s) are eligible", "Add a broker first.")
+    assert not failure.value.command
 
 
-def test_an_impossible_drain_names_only_some_of_many_topics() -> None:
-    layout = text("", "1 2")._replace(partitions={TopicPartition(f"t{at:02}", 0): (1, 2) for at in range(12)})
-    with pytest.raises(Failure) as refused:
-        drain(layout, [2])
-    assert refused.value.advice == "Add a broker, or reduce the replication factor first (and for 2 more topics):"
-    assert refused.value.command[3].endswith("|t08|t09")
+def test_a_drain_that_is_impossible_without_a_dead_broker_advises_waiting_for_it() -> None:
+    with pytest.raises(Failure) as failure:
+        drain(text("0:123 1:234", "2 3 4"), [3])
+    assert failure.value.advice == "Wait for broker 1 to come back, or add a broker."
 
 
 def test_a_topic_name_matches_only_this_topic() -> None:
