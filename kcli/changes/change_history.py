@@ -192,7 +192,7 @@ def change_to_undo(
 
 
 def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
-    """Record that an unfinished undo of this entry is done, because a read has shown the former values."""
+    """Record that an unfinished undo of this entry is done, because the cluster has the previous values."""
     unfinished = journal.last_unfinished(entry.cluster_id)
     if unfinished is not None and unfinished.undoes == entry.id:
         journal.complete(unfinished.id, outcome=DONE)

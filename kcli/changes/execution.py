@@ -2,13 +2,16 @@
 
 show and confirm, read again and compare, write the intention, send, read back, write the outcome.
 
-Kafka has no compare-and-set, so what others change between the last read and the request cannot be seen.
+A read comes from one broker, which may lag behind the controller. So it never decides that a request is not needed, or
+that an acknowledged one has failed. Kafka has no compare-and-set, so what others change between the last read and the
+request cannot be seen.
 """
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from typing import Generic, NamedTuple
 
+from kcli.changes.contradictions import find_contradictions, warn_of_contradictions
 from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN
 from kcli.changes.recorder import Recorder
 from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
@@ -18,8 +21,8 @@ from kcli.command_line.confirmation import Prompt
 from kcli.errors import Failure, Refused, few_of
 from kcli.printing import print_message
 
-# How long reads may try to settle a request without a clear answer, which may still be on its way.
-SETTLE_S = 2.0
+# How long reads wait for the new values: a broker may lag, and a request without a response may still be on its way.
+READ_BACK_S = 3.0
 READ_BACK_TIMEOUT_MS = 5000
 FIRST_PAUSE_S = 0.005
 MAX_PAUSE_S = 1.0
@@ -48,15 +51,19 @@ class Change(NamedTuple, Generic[Key, Value]):
 
 
 def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Errors[Key]:
-    """Make a change. Returns the error for each key; None where the cluster has the new value.
+    """Make a change. Returns the error for each key; None where the cluster has accepted the new value.
 
     Raises Failure: the user says no, the plan is out of date, or a request has failed for all keys.
     """
     if not change.new:
         return {}
+    resources = change.resources
+    # An undo has made this comparison with its plan.
+    if change.undoes is None:
+        contradictions = find_contradictions(resources, change.former, change.topic_ids or {})
+        warn_of_contradictions(resources, contradictions, "An undo will restore what the broker reports now.")
     if prompt is not None:
         confirmation.confirm(prompt)
-    resources = change.resources
     # The prompt of a protected context may wait as long as any other.
     resources.approve()
     current, skipped = _read_again(change)
@@ -122,7 +129,10 @@ def _names(resources: Resources[Key, Value], keys: Collection[Key]) -> str:
 
 
 class Delivery(Generic[Key, Value]):
-    """The requests of a change, and what is known of their effect. A key's outcome is unknown until it is settled."""
+    """The requests of a change, and what is known of their effect. A key's outcome is unknown until it is settled.
+
+    not_shown  the acknowledged keys whose new values were still missing at the last read
+    """
 
     def __init__(self, resources: Resources[Key, Value], former: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
         self._resources = resources
@@ -131,7 +141,7 @@ class Delivery(Generic[Key, Value]):
         self._outcomes = dict.fromkeys(new, UNKNOWN)
         self._errors: dict[Key, Refused | None] = {}
         self._failure: Failure | None = None  # of all requests
-        self._not_shown: list[Key] = []
+        self.not_shown: list[Key] = []
 
     @property
     def outcome(self) -> str:
@@ -164,15 +174,14 @@ class Delivery(Generic[Key, Value]):
         """Read until the cluster shows the new values. That settles the keys whose requests had no clear answer."""
         resources = self._resources
         pending = [key for key in self._new if self._is_awaited(key)]
-        is_acknowledged = any(self._outcomes[key] == DONE for key in pending)
         # An acknowledged change is done, even if the cluster cannot be read; an unknown one stays unknown.
         with suppress(Failure), request_trace.optional_requests(), resources.within(READ_BACK_TIMEOUT_MS):
-            for pause_s in pauses(resources.visible_s if is_acknowledged else SETTLE_S):
+            for pause_s in pauses(READ_BACK_S):
                 if not pending:
                     return
                 resources.pause(pause_s)
                 pending = self._still_missing(pending, resources.read(pending))
-            self._not_shown = [key for key in pending if self._outcomes[key] == DONE]
+            self.not_shown = [key for key in pending if self._outcomes[key] == DONE]
 
     def _is_awaited(self, key: Key) -> bool:
         """A value that was there before, or may have been, proves nothing about a request without an answer."""
@@ -195,18 +204,22 @@ class Delivery(Generic[Key, Value]):
         return missing
 
     def results(self) -> Errors[Key]:
-        """The error for each key. Raises Failure: that of all requests, or the cluster does not show the result."""
+        """The error for each key. Raises Failure: that of all requests."""
         if self.outcome == UNKNOWN:
             print_message(UNKNOWN_NOTE)
         if self._failure is not None and self.outcome != DONE:
             raise self._failure
-        if self._not_shown:
-            names = _names(self._resources, self._not_shown)
-            raise Failure(
-                f"The cluster accepted the change, but does not report it for {names}",
-                "Somebody else may have changed it again, or the broker is lagging. Check the current value.",
-            )
+        if self.not_shown:
+            warn_of_unreported([self._resources.name(key) for key in self.not_shown])
         return self._errors
+
+
+def warn_of_unreported(names: Collection[str]) -> None:
+    """Report the resources of an acknowledged change whose new values no read has shown."""
+    print_message(
+        f"Warning: the cluster accepted the change, but does not report it yet for {few_of(names)}. "
+        "The broker may be lagging, or somebody else has made another change."
+    )
 
 
 def pauses(total_s: float) -> Iterator[float]:

@@ -12,6 +12,7 @@ import os
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
+from itertools import islice
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from kcli import guard
@@ -218,6 +219,14 @@ class Journal(Generic[EntryType]):
                 last = self.read(entry)
                 return last if last.cluster_id == cluster_id else None
         return None
+
+    def recent_unchecked(self, cluster_id: str | None, count: int) -> Iterator[EntryType]:
+        """The entries of a cluster among the newest `count`, without the schema, whose library is slow to import."""
+        with suppress(Failure):
+            for entry in islice(self._newest_ids(), count):
+                with suppress(OSError, LookupError, TypeError, ValueError):
+                    if (document := self._unchecked_document(entry))["cluster_id"] == cluster_id:
+                        yield self._read(entry, document)
 
     def find(self, entry: str | None, cluster_id: str | None) -> EntryType:
         """The entry with this id, or for None the newest one of this cluster. Raises Failure if there is none."""

@@ -1,8 +1,10 @@
 """The journal entry of one change: the intention before the first request, and the outcome after the last."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
 from typing import Generic
 
+from kcli.changes.contradictions import find_contradictions
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.outcomes import DONE, UNKNOWN
 from kcli.changes.resources import ClusterResources, Key, Resources, TopicIds, Value
@@ -26,6 +28,8 @@ class Recorder(Generic[Key, Value]):
         self._former: Mapping[Key, Value] = {}
         self._new: Mapping[Key, Value] = {}
         self._repeated: str | None = None
+        # This is set if the reads show nothing to record. The response may still tell of a change.
+        self._add_entry: Callable[..., str | None] | None = None
         self.entry: str | None = None
 
     def write_intention(self, former: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
@@ -36,11 +40,22 @@ class Recorder(Generic[Key, Value]):
         cluster_id = resources.admin.cluster_id()
         self._former = {key: former[key] for key in new if key in former}
         self._new = new
+        if self._undoes is not None:
+            self._assume_lag()
         if unfinished := journal.last_unfinished(cluster_id):
             self._take_over(unfinished)
-        if (fields := resources.to_entry(self._former, new)) is not None:
-            ids = {"topic_ids": self._topic_ids} if self._topic_ids else {}
-            self.entry = journal.add(cluster_id, self._action, **fields, **ids, undoes=self._undoes, outcome=UNKNOWN)
+        ids = {"topic_ids": self._topic_ids} if self._topic_ids else {}
+        add_entry = partial(journal.add, cluster_id, self._action, **ids, undoes=self._undoes)
+        if (fields := resources.to_entry(self._former, new)) is None:
+            self._add_entry = add_entry
+        else:
+            self.entry = add_entry(**fields, outcome=UNKNOWN)
+
+    def _assume_lag(self) -> None:
+        """An undo reverts its change also if a broker has never shown that change, and needs an entry that says so."""
+        reverted = {key: value for key, value in self._former.items() if self._is_made(key)}
+        contradictions = find_contradictions(self._resources, reverted, self._topic_ids)
+        self._former = {**self._former, **{key: recorded.value for key, recorded in contradictions.items()}}
 
     def _take_over(self, unfinished: ChangeEntry) -> None:
         if (unfinished.what, unfinished.undoes, unfinished.topic_ids) != (self._action, self._undoes, self._topic_ids):
@@ -57,7 +72,7 @@ class Recorder(Generic[Key, Value]):
     def write_outcome(self, outcome: str, possibly_made: Collection[Key]) -> None:
         """Keep only the keys that were not rejected. Without any, there is no entry."""
         journal = self._resources.journal
-        if journal is None or self.entry is None:
+        if journal is None or (self.entry is None and self._add_entry is None):
             return
         former = {key: value for key, value in self._former.items() if key in possibly_made}
         new = {key: value for key, value in self._new.items() if key in possibly_made}
@@ -66,6 +81,9 @@ class Recorder(Generic[Key, Value]):
             journal.forget(self.entry)
             self.entry = None
             return
-        journal.complete(self.entry, **fields, outcome=outcome)
+        if self.entry is not None:
+            journal.complete(self.entry, **fields, outcome=outcome)
+        elif self._add_entry is not None:
+            self.entry = self._add_entry(**fields, outcome=outcome)
         if outcome == DONE:
             journal.forget(self._repeated)

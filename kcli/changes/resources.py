@@ -23,12 +23,12 @@ TopicIds = Mapping[str, str]
 class Resources(ABC, Generic[Key, Value]):
     """Resources of one kind, such as the configs of a topic. Each has a key, and a value that a change replaces.
 
-    visible_s  how long it may take until a read shows an acknowledged change: brokers learn of it from the controller
+    may_lag    whether a read may show an earlier value: brokers learn of most changes from the controller
     entry      the id of the journal entry, after a change that has one
     """
 
     journal: ClassVar[Journal[ChangeEntry] | None] = None
-    visible_s: ClassVar[float] = 30.0
+    may_lag: ClassVar[bool] = True
     entry: str | None = None
 
     @abstractmethod
@@ -50,6 +50,10 @@ class Resources(ABC, Generic[Key, Value]):
     @abstractmethod
     def within(self, timeout_ms: int) -> AbstractContextManager[None]:
         """Limit the time of the reads in this block."""
+
+    def describe(self, key: Key, value: Value) -> str:
+        """The resource with a value, in a sentence."""
+        return f"{self.name(key)}={value}"
 
     def approve(self) -> None:
         """Return if these resources may be changed. Raises ChangeRefused."""

@@ -1,23 +1,32 @@
 """An undo is a change whose new values are the former ones of an entry."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Generic, NamedTuple
 
 from kcli.changes import change_history
-from kcli.changes.execution import Change
+from kcli.changes.contradictions import find_contradictions, warn_of_contradictions
+from kcli.changes.execution import Change, carry_out
 from kcli.changes.journal import UNDO, ChangeEntry
 from kcli.changes.outcomes import DONE, UNKNOWN
-from kcli.changes.resources import Key, Resources, TopicIds, Value, replaced_topics
+from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
 from kcli.client.model import ZERO_ID
+from kcli.command_line.confirmation import Prompt
 from kcli.errors import Refused, few_of
 from kcli.printing import print_message
 
 
 class Undo(NamedTuple, Generic[Key, Value]):
-    """The plan of an undo. `skipped` has the errors of the resources whose topics were deleted or replaced since."""
+    """The plan of an undo.
 
+    change    restores all values of the entry, also those that a read shows as restored already
+    skipped   the errors of the resources whose topics were deleted or replaced since
+    pending   the keys that may not have their previous values: according to a read, or to the journal
+    """
+
+    entry: ChangeEntry
     change: Change[Key, Value]
     skipped: Mapping[Key, Refused]
+    pending: Collection[Key]
 
 
 def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry) -> Undo[Key, Value]:
@@ -26,17 +35,27 @@ def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry) -> Undo[Key,
     ids, replaced = _check_topics(resources, entry, resources.topics(former))
     skipped = {key: replaced[topic] for key in former if (topic := resources.topic(key)) in replaced}
     restored = {key: value for key, value in former.items() if key not in skipped}
-    current = resources.read(restored) if restored else {}
-    at_former = {key for key, value in current.items() if resources.matches(key, value, former[key])}
+    current = resources.read_if_allowed(restored)
+    at_former = {key: value for key, value in current.items() if resources.matches(key, value, former[key])}
     at_new = {key for key, value in current.items() if key in new and resources.matches(key, value, new[key])}
     if later := [resources.name(key) for key in current if key in new and key not in at_former and key not in at_new]:
         print_message(_later_change(later, entry.id))
-    if resources.journal is not None and restored:
-        if entry.outcome == UNKNOWN and at_new == restored.keys() and at_former != at_new:
-            resources.journal.complete(entry.id, outcome=DONE)
-        if at_former == restored.keys():
-            change_history.settle_undo(resources.journal, entry)
-    return Undo(Change(resources, current, restored, UNDO, ids, is_derived=True, undoes=entry.id), skipped)
+    unreported = find_contradictions(resources, at_former, ids or {})
+    warn_of_contradictions(resources, unreported, "The undo is sent anyway.")
+    has_taken_effect = restored and at_new == restored.keys() and at_former.keys() != at_new
+    if resources.journal is not None and entry.outcome == UNKNOWN and has_taken_effect:
+        resources.journal.complete(entry.id, outcome=DONE)
+    change = Change(resources, current, restored, UNDO, ids, is_derived=True, undoes=entry.id)
+    return Undo(entry, change, skipped, {key for key in restored if key not in at_former or key in unreported})
+
+
+def carry_out_undo(undo: Undo[Key, Value], prompt: Prompt | None) -> Errors[Key]:
+    """As `carry_out`. There is nothing to confirm if all values are restored already."""
+    errors = carry_out(undo.change, prompt if undo.pending else None)
+    journal = undo.change.resources.journal
+    if journal is not None and errors and not any(errors.values()):
+        change_history.settle_undo(journal, undo.entry)
+    return errors
 
 
 def _check_topics(

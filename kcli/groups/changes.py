@@ -49,7 +49,7 @@ def errors_of_group(
 class GroupOffsets(ClusterResources[GroupPartition, Value]):
     """Offsets of any kind of group. A coordinator shows at once what it has acknowledged."""
 
-    visible_s = 1.0
+    may_lag = False
 
     def name(self, key: GroupPartition) -> str:
         group, partition = key
@@ -107,7 +107,7 @@ class GroupDeletion(ClusterResources[str, Offsets]):
     """The key is a group's name, and the value its offsets. `delete` is the Admin's method for this kind of group."""
 
     journal = JOURNAL
-    visible_s = GroupOffsets.visible_s
+    may_lag = False
 
     def __init__(self, admin: Admin, delete: Callable[[Collection[str]], Errors[str]]) -> None:
         super().__init__(admin)

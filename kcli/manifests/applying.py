@@ -4,6 +4,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
@@ -12,12 +13,12 @@ from kcli.client.model import ConfigResource
 from kcli.cluster.security_settings import NODE
 from kcli.command_line import confirmation, suggestions
 from kcli.errors import Failure, Refused
-from kcli.manifests import files, journal, preview, render
+from kcli.manifests import files, journal, kinds, preview, render
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.execution import Execution, Result
 from kcli.manifests.journal import Recorder, Task
 from kcli.manifests.kinds.kind import Credentials
-from kcli.manifests.model import USERS, Edits, Manifest, Plan, Resource
+from kcli.manifests.model import USERS, Edits, Manifest, Plan, Resource, State
 from kcli.manifests.notation import names
 from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
@@ -59,14 +60,25 @@ def target_of(admin: Admin, connection: Connection) -> Target:
     return Target(admin, admin.cluster_id(), connection.named, login)
 
 
-def plan_for(target: Target, manifest: Manifest, mode: Mode) -> Plan:
+def plan_for(target: Target, manifest: Manifest, mode: Mode, *, is_applied: bool = False) -> Plan:
     """Compare a manifest with its cluster, by requests that only read. Raises Failure."""
     diff.check_cluster(manifest, target.cluster_id)
     state = read_state(target.admin, manifest.resources, manifest.scope)
+    warnings = tuple[str, ...]()
+    if is_applied:
+        state, warnings = journal.with_last_run(target.cluster_id, state, partial(_has_result, manifest, state, mode))
     plan = diff.make_plan(manifest, state, prune=mode.prune, set_passwords=mode.set_passwords)
+    plan = plan._replace(warnings=warnings)
     if mode.prune:
         plan = pruning.with_safeguards(plan, manifest, target.login, _login_of_brokers(target.admin, plan))
     return preview.with_effects(target.admin, plan, target.login.principal)
+
+
+def _has_result(manifest: Manifest, state: State, mode: Mode, resource: Resource, field: str) -> bool:
+    """Whether a field has the value that applying the manifest would give it."""
+    value = manifest.resources.get(resource, {}).get(field)
+    is_controlled = value is not None or (mode.prune and kinds.is_managed(manifest.scope, resource))
+    return is_controlled and value == state.get(resource, {}).get(field)
 
 
 def _login_of_brokers(admin: Admin, plan: Plan) -> Login:
@@ -103,7 +115,7 @@ class Job(NamedTuple):
 
 def prepare(target: Target, manifest: Manifest, paths: Sequence[str], mode: Mode) -> Job:
     """Everything that can go wrong before the first change has gone wrong here. Raises Failure."""
-    plan = validated(target.admin, lambda: plan_for(target, manifest, mode))
+    plan = validated(target.admin, lambda: plan_for(target, manifest, mode, is_applied=True))
     credentials, errors = files.credentials(manifest, plan.changes)
     # A job that checks a pull request has no secrets.
     if mode.dry_run:

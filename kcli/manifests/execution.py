@@ -8,9 +8,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
-from kcli.changes.execution import Delivery, pauses
+from kcli.changes.execution import READ_BACK_S, Delivery, pauses, warn_of_unreported
 from kcli.changes.outcomes import UNKNOWN
-from kcli.changes.resources import ClusterResources, Errors, Resources
+from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.errors import FAILED, SUCCESS, Failure, few_lines
 from kcli.manifests import files, journal, render, replicas
@@ -28,8 +28,6 @@ from kcli_protocol.special_timestamps import LATEST
 
 # A batch has about this many values. The client cuts it into requests that controllers accept.
 BATCH_FIELDS = 10_000
-# How long brokers may take to show all results at the end, when each change has been seen once.
-FINAL_VISIBLE_S = 2.0
 # A failure lists at most this many lines.
 MAX_LINES = 20
 # Stands for any value but the requested one.
@@ -94,6 +92,7 @@ class Execution:
         self._options = options
         self._made = list[Change]()
         self._is_unknown = False
+        self._unreported = set[Resource]()  # a warning has listed these
         self._stop_requests = StopRequests()
 
     def run(self, credentials: Credentials, expected: Edits) -> Result:
@@ -109,7 +108,7 @@ class Execution:
                     self._stop_requests.check()
                     self._apply(batch, credentials, render.progress(batch[0].step, number, len(batches)))
                 if self._plan.changes:
-                    self._wait_for(diff.outcome(self._plan.changes, expected), FINAL_VISIBLE_S)
+                    self._compare(expected)
             outcome = journal.DONE
         except Stopped as stopped:
             failures = ("Interrupted.",)
@@ -139,7 +138,7 @@ class Execution:
         if changes[0].step in replicas.STEPS:
             self._move(changes)
             self._made += changes
-            self._recorder.confirm(changes, self._wait_for(diff.outcome(changes, {}), Resources.visible_s))
+            self._recorder.confirm(changes, state)
         else:
             self._send(Batch(changes, credentials), state)
 
@@ -155,6 +154,7 @@ class Execution:
             self._made += _parts(batch.changes, delivery.made)
             self._recorder.confirm(_parts(batch.changes, delivery.possibly_made), values.state)
         errors = delivery.results()
+        self._unreported.update(resource for resource, _ in delivery.not_shown)
         if refusals := [(part, error) for part, error in values.refusals if any(errors[key] for key in _keys(part))]:
             raise _failure("The cluster rejected these changes:", render.refusals(refusals))
 
@@ -172,14 +172,25 @@ class Execution:
         if report.failed or report.failures:
             raise _failure("The reassignment did not complete.", report.failures)
 
-    def _wait_for(self, expected: Edits, timeout_s: float) -> State:
-        """Read the cluster until it has these values. Raises Failure: it does not get them."""
-        for pause_s in pauses(timeout_s):
+    def _compare(self, expected: Edits) -> None:
+        """Read all resources once more. Raises Failure: a value that needed no change is different now."""
+        results = diff.outcome(self._plan.changes, {})
+        awaited = {resource: fields for resource, fields in results.items() if resource not in self._unreported}
+        for pause_s in pauses(READ_BACK_S):
             self._stop_requests.sleep(pause_s)
-            state = read_state(self._admin, expected)
-            if not (differences := diff.differences(expected, state)):
-                return state
-        raise _failure("The cluster does not match the plan; somebody else may have changed it:", differences)
+            state = read_state(self._admin, {*expected, *results})
+            missing = [resource for resource in awaited if diff.differences({resource: awaited[resource]}, state)]
+            if not missing:
+                break
+        else:
+            warn_of_unreported([title(resource) for resource in missing])
+        untouched = {
+            resource: {field: value for field, value in fields.items() if field not in results.get(resource, {})}
+            for resource, fields in expected.items()
+            if ID not in results.get(resource, {})
+        }
+        if differences := diff.differences(untouched, state):
+            raise _failure("The cluster does not match the plan; somebody else may have changed it:", differences)
 
 
 def fill_empty_cluster(admin: Admin, manifest: Manifest) -> None:

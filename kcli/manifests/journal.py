@@ -8,16 +8,17 @@ import fcntl
 import hashlib
 import json
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, NamedTuple
 
 from kcli import server_files
+from kcli.changes.contradictions import contradiction
 from kcli.changes.journal import Document, Journal
 from kcli.client.connection.properties import HIDDEN
 from kcli.errors import Failure
 from kcli.files import documents
-from kcli.manifests.kinds import KINDS
+from kcli.manifests.kinds import KINDS, title
 from kcli.manifests.model import BROKERS, Change, Manifest, Resource, State
 from kcli.manifests.notation import values
 from kcli.manifests.plan import undo
@@ -104,6 +105,28 @@ def unfinished_run(cluster_id: str | None, task: Task) -> Run | None:
     """The last run on a cluster, if it was for the same task and has not reached its end."""
     last = JOURNAL.newest_readable(cluster_id)
     return last if last and last.outcome != DONE and (last.what, last.goal) == (task.what, task.goal) else None
+
+
+def with_last_run(
+    cluster_id: str | None, state: State, is_reverted: Callable[[Resource, str], bool]
+) -> tuple[State, tuple[str, ...]]:
+    """The state with the values of the last run that a lagging broker may not report yet, and a warning about them.
+
+    is_reverted  whether the next plan sets a field back. Without the run's value, it would have nothing to send
+    """
+    last = JOURNAL.newest_readable(cluster_id)
+    if last is None or last.outcome == RUNNING:
+        return state, ()
+    result = dict(state)
+    names = []
+    for resource, fields in undo.unreported_values(last.record, state).items():
+        reverted = {field: value for field, value in fields.items() if is_reverted(resource, field)}
+        names += [f"{field} of {title(resource)}" for field in reverted]
+        if reverted:
+            merged = {**state.get(resource, {}), **reverted}
+            result[resource] = {field: value for field, value in merged.items() if value is not None}
+    warning = f"{contradiction(last.id, names)} The plan starts from the values of that change."
+    return result, (warning,) if names else ()
 
 
 @contextmanager

@@ -146,6 +146,13 @@ class Step(IntEnum):
     DELETE_TOPICS = 17
 
 
+# The requests of these steps are harmless if the cluster has their values already.
+IDEMPOTENT_STEPS = frozenset({
+    Step.BROKER_SETTINGS, Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS, Step.SET_QUOTAS, Step.REMOVE_QUOTAS,
+    Step.DENY, Step.GRANT, Step.REVOKE, Step.REMOVE_DENIALS,
+})  # fmt: skip
+
+
 class Change(NamedTuple):
     """What one step does to one resource. `old` and `new` have the same fields."""
 

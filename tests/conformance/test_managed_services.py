@@ -13,7 +13,7 @@ import pytest
 from tests.support import in_process
 from tests.support.broker import kcli as kcli_process
 from tests.support.cluster import Cluster
-from tests.support.managed_services import BUCKET, SERVICES, Imitation
+from tests.support.managed_services import ACCOUNT_NUMBER, BUCKET, SERVICE_ACCOUNT, SERVICES, Imitation
 from tests.support.nodes import OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS
 
 PAGE = Path(__file__).parents[2] / "docs" / "guides" / "managed-services.md"
@@ -175,3 +175,11 @@ def test_partitions_move_where_there_are_no_throttles_and_no_elections(services:
             False,
         )
     services.output("kafka", "topics delete tiered --yes")
+
+
+def test_a_service_account_is_granted_access_by_name_and_listed_by_number(services: Services) -> None:
+    acl = f"--allow-principal {SERVICE_ACCOUNT} --operation Read --topic payments"
+    services.output("confluent-cloud", f"acls --add {acl}")
+    assert [row["principal"] for row in services.data("confluent-cloud", "acls --list")["acls"]] == [ACCOUNT_NUMBER]
+    services.output("confluent-cloud", f"acls --remove --force {acl}")
+    assert services.data("kafka", "acls --list")["acls"] == []

@@ -696,9 +696,9 @@ CHANGES = (
     GuardBug(
         name="a-change-is-not-read-back",
         file="kcli/changes/execution.py",
-        old="if self._not_shown:",
+        old="if self.not_shown:",
         new="if False:",
-        harm="exit code 0 although the cluster has another value",
+        harm="no warning although the cluster has another value",
         tests=(CHANGE_TESTS,),
     ),
     GuardBug(

@@ -17,22 +17,25 @@ class AclsWorld:
     def _called(self, method: str) -> None:
         raise NotImplementedError
 
-    def describe_acls(self, pattern: ResourcePattern | None = None) -> tuple[Acl, ...]:
+    def describe_acls(self, pattern: ResourcePattern | None = None, principal: str | None = None) -> tuple[Acl, ...]:
         self._called("describe_acls")
-        return tuple(sorted(acl for acl in self.acls if pattern is None or _meant(pattern, acl.pattern)))
+        acls = (acl for acl in self.acls if principal in (None, acl.entry.principal))
+        return tuple(sorted(acl for acl in acls if pattern is None or _meant(pattern, acl.pattern)))
 
     def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
         self._called("create_acls")
         self.acls |= {*acls}
         return dict.fromkeys(acls)
 
-    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, int | Refused]:
+    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
         self._called("delete_acls")
         removed = {}
         for removal in removals:
-            matching = {acl for acl in self.describe_acls(removal.pattern) if removal.entry in (None, acl.entry)}
+            matching = {
+                acl for acl in self.acls if _meant(removal.pattern, acl.pattern) and removal.entry in (None, acl.entry)
+            }
             self.acls -= matching
-            removed[removal] = len(matching)
+            removed[removal] = tuple(sorted(matching))
         return removed
 
 

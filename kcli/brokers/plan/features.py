@@ -4,7 +4,6 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import FeatureLevel
-from kcli.client.model.features import Feature
 from kcli.errors import Failure
 
 METADATA_VERSION = "metadata.version"
@@ -43,10 +42,8 @@ def release_levels(levels: Sequence[FeatureLevel], *, upgrade: bool) -> list[tup
     return [(feature.name, feature.level) for feature in levels if feature.level or not upgrade]
 
 
-def reverse_changes(former: Mapping[str, int], current: Iterable[Feature]) -> dict[str, dict[str, int]]:
-    """The upgrades and downgrades that restore the former levels."""
-    levels = {feature.name: feature.level for feature in current}
+def reverse_modes(former: Mapping[str, int], current: Mapping[str, int]) -> dict[str, str]:
+    """Whether an upgrade or a downgrade restores each previous level. Only a downgrade may request level 0."""
     return {
-        "upgrade": {name: level for name, level in former.items() if level > levels.get(name, 0)},
-        "downgrade": {name: level for name, level in former.items() if level < levels.get(name, 0)},
+        name: "downgrade" if level == 0 or level < current.get(name, 0) else "upgrade" for name, level in former.items()
     }

@@ -20,21 +20,14 @@ PERMISSIONS = ("UNKNOWN", "ANY", "DENY", "ALLOW")
 ANY = 1  # the code in a filter
 
 
-def describe_acls(kafka: Routing, pattern: ResourcePattern | None = None) -> tuple[Acl, ...]:
-    response = kafka.request(KafkaPythonRequest("DescribeAcls", **_filter(pattern, None)))
-    response_values.raise_error(response)
-    return tuple(
-        sorted(
-            Acl(
-                ResourcePattern(
-                    _name(KINDS, resource.resource_type), resource.resource_name, _name(MATCHES, resource.pattern_type)
-                ),
-                entry,
-            )
-            for resource in response.resources
-            for entry in map(_entry, resource.acls)
-        )
+def describe_acls(
+    kafka: Routing, pattern: ResourcePattern | None = None, principal: str | None = None
+) -> tuple[Acl, ...]:
+    response = kafka.request(
+        KafkaPythonRequest("DescribeAcls", **_filter(pattern, None) | {"principal_filter": principal})
     )
+    response_values.raise_error(response)
+    return tuple(sorted(_acl(resource, row) for resource in response.resources for row in resource.acls))
 
 
 def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
@@ -51,12 +44,12 @@ def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused |
     return kafka.at_controller(acls, send, find_results=find_results)
 
 
-def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, int | Refused]:
-    def send(broker: int, removals_to_send: list[AclRemoval]) -> dict[AclRemoval, int | Refused]:
+def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
+    def send(broker: int, removals_to_send: list[AclRemoval]) -> dict[AclRemoval, tuple[Acl, ...] | Refused]:
         filters = [_filter(removal.pattern, removal.entry) for removal in removals_to_send]
         response = kafka.change_at(broker, KafkaPythonRequest("DeleteAcls", filters=filters))
         return {
-            removal: response_values.error_of(row) or _removed_count(row)
+            removal: response_values.error_of(row) or _removed_acls(row)
             for removal, row in zip(removals_to_send, response.filter_results, strict=True)
         }
 
@@ -70,14 +63,19 @@ def _creation_error(row: Any) -> Refused | None:
     return refused
 
 
-def _removed_count(row: Any) -> int | Refused:
-    """How many ACLs a filter removed, or why one of them is still there."""
-    stayed = (response_values.error_of(acl) for acl in row.matching_acls)
-    return next(filter(None, stayed), len(row.matching_acls))
+def _removed_acls(row: Any) -> tuple[Acl, ...] | Refused:
+    """The ACLs that a filter has removed, or why one of them is still there."""
+    errors = (response_values.error_of(acl) for acl in row.matching_acls)
+    return next(filter(None, errors), tuple(_acl(acl, acl) for acl in row.matching_acls))
 
 
 def _name(names: tuple[str, ...], code: int) -> str:
     return names[code] if 0 <= code < len(names) else names[0]
+
+
+def _acl(resource: Any, row: Any) -> Acl:
+    kind = _name(KINDS, resource.resource_type)
+    return Acl(ResourcePattern(kind, resource.resource_name, _name(MATCHES, resource.pattern_type)), _entry(row))
 
 
 def _entry(row: Any) -> AclEntry:

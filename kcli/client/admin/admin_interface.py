@@ -305,14 +305,17 @@ class Admin(Protocol):
     def read_telemetry(self, broker: int) -> tuple[ClientTelemetry, ...] | None:
         """The metrics that clients have recently sent to a broker; None if it does not return them."""
 
-    def describe_acls(self, pattern: ResourcePattern | None = None) -> tuple[Acl, ...]:
-        """The ACLs of these resources, or all for None. Raises Refused if the cluster has no authorizer."""
+    def describe_acls(self, pattern: ResourcePattern | None = None, principal: str | None = None) -> tuple[Acl, ...]:
+        """The ACLs of these resources and of this principal; None matches all. Raises Refused: there is no authorizer.
+
+        A service may report a principal in another spelling, unless the request specifies that principal.
+        """
 
     def create_acls(self, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
         """Add ACLs. Adding one that exists is no error."""
 
-    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, int | Refused]:
-        """Remove ACLs; returns how many were removed."""
+    def delete_acls(self, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
+        """Remove ACLs; returns those that each filter has removed."""
 
     def create_delegation_token(
         self, owner: str | None, renewers: Collection[str], lifetime_ms: int

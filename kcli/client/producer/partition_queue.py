@@ -15,6 +15,8 @@ number, and can neither be lost nor be duplicated. This leads to the following r
   otherwise the second could get into the log after the first was rejected.
 - "Out of order" means that a batch is not in the log. For the first batch of the queue it also means that the broker
   has forgotten this producer: the sequence is broken, and nothing is lost.
+- A batch that is too large is split, even if it is uncertain. But the broker does not recognise a half as a duplicate:
+  "out of order" may mean that the whole is in the log. Such a half is given up, and never gets a new number.
 
 Epochs are counted for each partition separately, as brokers do.
 Source: KIP-98, KIP-360, KIP-91 (delivery time-out).
@@ -26,6 +28,7 @@ from enum import Enum, auto
 from itertools import islice
 
 from kcli.client.model import TopicPartition
+from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.encoding import NO_PRODUCER, Batch, OpenBatch, marks_between
@@ -38,15 +41,14 @@ COMPRESSION_MARGIN = 0.95  # for batches that shrink less than the one before
 MAX_COMPRESSION_RATIO = 16
 NO_ID_YET = -2  # idempotent, but there is no id yet
 
-# After these errors, the batch may be in the log.
-MAY_BE_IN_LOG = frozenset(
-    {ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND}
-)
-RETRIABLE = (
-    STALE_METADATA
-    | MAY_BE_IN_LOG
-    | {ErrorCode.CORRUPT_MESSAGE, ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.CONCURRENT_TRANSACTIONS}
-)
+RETRIABLE = STALE_METADATA | {
+    ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.NETWORK_EXCEPTION,
+    ErrorCode.NOT_ENOUGH_REPLICAS,
+    ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+    ErrorCode.CORRUPT_MESSAGE,
+    ErrorCode.CONCURRENT_TRANSACTIONS,
+}
 IN_THE_LOG = frozenset({ErrorCode.NONE, ErrorCode.DUPLICATE_SEQUENCE_NUMBER})
 UNKNOWN_SEQUENCE = frozenset({ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.UNKNOWN_PRODUCER_ID})
 FENCED = frozenset({ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED})
@@ -57,7 +59,16 @@ ABANDONED = "Failing batch since transaction was aborted"
 class QueuedBatch:
     """A batch in the queue."""
 
-    __slots__ = ("attempts", "created_ms", "encoded", "in_flight", "may_be_in_log", "number", "size")
+    __slots__ = (
+        "attempts",
+        "created_ms",
+        "encoded",
+        "in_flight",
+        "is_part_of_uncertain",
+        "may_be_in_log",
+        "number",
+        "size",
+    )
 
     def __init__(self, batch: Batch, created_ms: float, number: tuple[int, int, int] | None = None) -> None:
         self.encoded = batch
@@ -66,6 +77,7 @@ class QueuedBatch:
         self.attempts = 0
         self.in_flight = False
         self.may_be_in_log = False
+        self.is_part_of_uncertain = False  # it was split from a batch that may be in the log
         self.size = batch.size  # kept, since it is read several times for each batch
 
     def pieces(self, attributes: int) -> tuple[bytes, bytes]:
@@ -243,10 +255,14 @@ class PartitionQueue:
             error in FENCED or (error in UNKNOWN_SEQUENCE and self._queue[0] is batch)
         ):
             return self._give_up(batch)  # only the coordinator can assign the next epoch, for another transaction
-        if error in TOO_LARGE and batch.encoded.count > 1 and not batch.may_be_in_log:
-            self._split(batch)  # the broker would not recognise the halves of an uncertain batch
+        if error in TOO_LARGE and batch.encoded.count > 1:
+            self._split(batch)
             return Outcome.RETRY
-        if batch.number and error in UNKNOWN_SEQUENCE:
+        if batch.is_part_of_uncertain and error in UNKNOWN_SEQUENCE:
+            if self._queue[0] is batch or self._sequence_is_broken:
+                return self._give_up(batch)
+            batch.attempts -= 1
+        elif batch.number and error in UNKNOWN_SEQUENCE:
             batch.may_be_in_log = False
             if self._queue[0] is batch:
                 self._sequence_is_broken = True
@@ -256,7 +272,7 @@ class PartitionQueue:
             self._sequence_is_broken = True
             self._epoch = MAX_EPOCH
         elif error in RETRIABLE:
-            batch.may_be_in_log |= error in MAY_BE_IN_LOG
+            batch.may_be_in_log |= error in UNCERTAIN
             self._schedule_retry(batch, now_ms)
         else:
             return self._give_up(batch)
@@ -342,5 +358,7 @@ class PartitionQueue:
             if number and number != NO_PRODUCER:
                 number = number[0], number[1], (number[2] + skipped) & MAX_SEQUENCE
             closed_half = half.close(batch.encoded.codec, self._settings.level)
-            self._queue.insert(position, QueuedBatch(closed_half, batch.created_ms, number))
+            queued = QueuedBatch(closed_half, batch.created_ms, number)
+            queued.may_be_in_log = queued.is_part_of_uncertain = batch.may_be_in_log
+            self._queue.insert(position, queued)
             self._buffer_use.held_bytes += closed_half.size

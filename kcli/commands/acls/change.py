@@ -1,66 +1,27 @@
 """kcli acls --add, --remove, history, undo. The journal records what was added and removed."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Sequence
 
 from kcli.access import authorizer
 from kcli.changes import change_history, journal
 from kcli.changes.execution import Change, carry_out, raise_first_error
 from kcli.changes.journal import UNDO, ChangeEntry, Document
-from kcli.changes.resources import ClusterResources, Errors
-from kcli.changes.undo import plan_undo
+from kcli.changes.optional_reads import Unknown, if_allowed
+from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
-from kcli.client.model.acls import Acl, AclRemoval, ResourcePattern
-from kcli.command_line import confirmation, options, prompts
+from kcli.client.model.acls import Acl, ResourcePattern
+from kcli.command_line import confirmation, options
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.acls import plan, render
+from kcli.commands.acls.resources import JOURNAL, AclFilters, Acls
 from kcli.errors import Refused
 from kcli.printing import print_message
 from kcli.report import Report
-
-JOURNAL = journal.journal_of_changes("acls")
-# For more resources than this, one request for all ACLs is quicker than one for each.
-MAX_DESCRIBED_PATTERNS = 20
-
-
-class Acls(ClusterResources[Acl, bool]):
-    """The value is whether an ACL exists."""
-
-    journal = JOURNAL
-
-    def read(self, keys: Collection[Acl]) -> dict[Acl, bool]:
-        patterns = dict.fromkeys(acl.pattern for acl in keys)
-        filters = [None] if len(patterns) > MAX_DESCRIBED_PATTERNS else patterns
-        existing = {acl for pattern in filters for acl in self.admin.describe_acls(pattern)}
-        return {acl: acl in existing for acl in keys}
-
-    def send(self, values: Mapping[Acl, bool]) -> Errors[Acl]:
-        added = [acl for acl, exists in values.items() if exists]
-        removals = {AclRemoval(*acl): acl for acl, exists in values.items() if not exists}
-        errors = dict(self.admin.create_acls(added)) if added else {}
-        try:
-            counts = self.admin.delete_acls(removals) if removals else {}
-        except Refused as refused:
-            counts = dict.fromkeys(removals, refused)
-        return errors | {removals[removal]: count for removal, count in counts.items() if isinstance(count, Refused)}
-
-    def name(self, key: Acl) -> str:
-        entry = key.entry
-        pattern = key.pattern
-        return f"the ACL {entry.permission} {entry.principal} {entry.operation} on {pattern.kind} {pattern.name}"
-
-    def to_entry(self, former: Mapping[Acl, bool], new: Mapping[Acl, bool]) -> Document | None:
-        changed = [acl for acl in new if new[acl] != former[acl]]
-        added = render.data([acl for acl in changed if new[acl]])
-        removed = render.data([acl for acl in changed if not new[acl]])
-        return {"former": removed, "new": added} if changed else None
-
-    def from_entry(self, entry: ChangeEntry) -> tuple[dict[Acl, bool], dict[Acl, bool]]:
-        new = dict.fromkeys(plan.of_data(entry.former), False) | dict.fromkeys(plan.of_data(entry.new or ()), True)
-        return {acl: not exists for acl, exists in new.items()}, new
+from kcli_protocol.errors import ErrorCode
 
 
 def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
-    """Create the ACLs that do not exist yet. Raises Refused."""
+    """Create ACLs. Those that a broker reports already are sent, too. Raises Refused."""
     acls = Acls(admin)
     exists = acls.read(requested)
     old = [acl for acl in requested if exists[acl]]
@@ -78,12 +39,18 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
         return Report(render.existing(old) + render.outlook("added", plan.by_pattern(new)), data)
     text = render.existing(old) + render.adding(plan.by_pattern(new))
     try:
-        raise_first_error(carry_out(Change(acls, exists, dict.fromkeys(new, True), "add")))
+        errors = carry_out(Change(acls, exists, dict.fromkeys(requested, True), "add"))
+        # Kafka's tool does not send the ACLs that exist, so it needs no permission to create them.
+        raise_first_error({acl: error for acl, error in errors.items() if not (exists[acl] and _is_denied(error))})
     except Refused:
         # Kafka's tool says what it adds before it is refused.
         print_message(text.removesuffix("\n"), on_stdout=True)
         raise
     return Report(text, data)
+
+
+def _is_denied(error: Refused | None) -> bool:
+    return error is not None and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
 def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
@@ -96,7 +63,8 @@ def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
 
 def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool) -> Report:
     """Delete ACLs, after a question for each resource. Raises Failure if there is no terminal to ask at."""
-    existing = {pattern: admin.describe_acls(pattern) for pattern in requested}
+    filters = AclFilters(admin)
+    matching = filters.read(plan.removals(requested))
     if not dry_run and not force:
         requested = {
             pattern: rows
@@ -104,24 +72,17 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
             if confirmation.ask_as_kafka(render.question(pattern, rows))
         }
     removals = plan.removals(requested)
-    existing = {pattern: existing[pattern] for pattern in requested}
-    removed = _matching(removals, existing)
-    data = {"changed": not dry_run, "removed": render.data(removed)}
+    former = {removal: matching[removal] for removal in removals}
+    if not dry_run:
+        raise_first_error(carry_out(Change(filters, former, dict.fromkeys(removals, frozenset[Acl]()), "remove")))
+    removed = filters.removed(former)
     if removals and not removed:
         print_message("There is no such ACL: nothing was removed.")
-        for line in render.others(plan.others(removals, existing)):
+        existing = if_allowed(lambda: {pattern: admin.describe_acls(pattern) for pattern in requested})
+        for line in () if isinstance(existing, Unknown) else render.others(plan.others(removals, existing)):
             print_message(line)
-    if dry_run:
-        return Report(render.outlook("removed", plan.by_pattern(removed)), data)
-    if prompts.was_answered() and _matching(removals, {key: admin.describe_acls(key) for key in existing}) != removed:
-        raise confirmation.changed_meanwhile("Another client changed these ACLs")
-    change = Change(Acls(admin), dict.fromkeys(removed, True), dict.fromkeys(removed, False), "remove")
-    raise_first_error(carry_out(change))
-    return Report("", data)
-
-
-def _matching(removals: Sequence[AclRemoval], existing: Mapping[ResourcePattern, Sequence[Acl]]) -> list[Acl]:
-    return sorted({acl for row in removals for acl in existing[row.pattern] if row.entry in (None, acl.entry)})
+    data = {"changed": not dry_run, "removed": render.data(removed)}
+    return Report(render.outlook("removed", plan.by_pattern(removed)) if dry_run else "", data)
 
 
 def _line(change: ChangeEntry) -> str:
@@ -144,21 +105,23 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "added": [], "existing": [], "removed": []})
-    reverse = plan_undo(Acls(admin), change).change
-    missing = {acl: exists for acl, exists in reverse.new.items() if exists != reverse.former[acl]}
-    to_add = [acl for acl, exists in missing.items() if exists]
-    to_remove = [acl for acl, exists in missing.items() if not exists]
+    reverse = plan_undo(Acls(admin), change)
+    restored = reverse.change.new
+    to_add = [acl for acl, exists in restored.items() if exists and acl in reverse.pending]
+    to_remove = [acl for acl, exists in restored.items() if not exists and acl in reverse.pending]
     data = {
-        "changed": bool(to_add or to_remove) and not dry_run,
+        "changed": bool(reverse.pending) and not dry_run,
         "added": render.data(to_add),
-        "existing": render.data([acl for acl, exists in reverse.new.items() if exists and acl not in missing]),
+        "existing": render.data([acl for acl, exists in restored.items() if exists and acl not in reverse.pending]),
         "removed": render.data(to_remove),
     }
-    if not to_add and not to_remove:
+    if not dry_run:
+        raise_first_error(
+            carry_out_undo(reverse, Prompt(render.undo_lines(to_add, to_remove), "Undo the change?", yes))
+        )
+    if not reverse.pending:
         return Report("The ACLs are already those before that change.\n", data)
     if dry_run:
         parts = [(word, acls) for word, acls in (("added", to_add), ("removed", to_remove)) if acls]
         return Report("".join(render.outlook(word, plan.by_pattern(acls)) for word, acls in parts), data)
-    prompt = Prompt(render.undo_lines(to_add, to_remove), "Undo the change?", yes)
-    raise_first_error(carry_out(reverse._replace(new=missing), prompt))
     return Report(render.adding(plan.by_pattern(to_add)) + render.removing(plan.by_pattern(to_remove)), data)

@@ -96,7 +96,9 @@ def command(
             name = base64.urlsafe_b64encode(uuid.uuid4().bytes).rstrip(b"=").decode()
         changed = plan.settings(interval, match, metrics)
     resource = ConfigResource(KIND, name or "")
-    refused = admin.incremental_alter_configs({resource: plan.changes(changed)}, validate_only=dry_run)[resource]
+    # A lagging broker may not report all configs of a subscription.
+    values = {**dict.fromkeys(plan.CONFIGS), **changed} if delete else changed
+    refused = admin.incremental_alter_configs({resource: plan.changes(values)}, validate_only=dry_run)[resource]
     if refused:
         raise refused
     text = render.changed(resource.name, deleted=delete, dry_run=dry_run)

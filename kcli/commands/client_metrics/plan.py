@@ -7,6 +7,8 @@ from kcli.client.model import SettingChange
 from kcli.client.model.telemetry import ClientMetric, ClientTelemetry
 from kcli.errors import Setup
 
+CONFIGS = ("interval.ms", "match", "metrics")
+
 
 def check(name: str | None, *, alter: bool, delete: bool, generated: bool, interval: str | None) -> None:
     """Check that a change has exactly one name, and that the interval is a number. Raises Setup."""
@@ -20,7 +22,7 @@ def check(name: str | None, *, alter: bool, delete: bool, generated: bool, inter
 
 def settings(interval: str | None, match: str | None, metrics: str | None) -> dict[str, str | None]:
     """The settings to change; None restores the default, as an empty value does."""
-    typed = {"interval.ms": interval, "match": match, "metrics": metrics}
+    typed = dict(zip(CONFIGS, (interval, match, metrics), strict=True))
     return {name: value or None for name, value in typed.items() if value is not None}
 
 

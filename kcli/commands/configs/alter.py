@@ -1,7 +1,7 @@
 """kcli configs --alter: change configs, quotas and passwords, or restore those of an entry in the journal."""
 
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
 from kcli.access.scram_credentials import new_credential
@@ -9,7 +9,7 @@ from kcli.brokers import releases
 from kcli.changes.execution import Change, carry_out, raise_first_error
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.outcomes import is_rejection
-from kcli.changes.undo import plan_undo
+from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin, new_settings
 from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, TopicListing
@@ -73,14 +73,17 @@ def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Repor
     entities = entities_of(entry)
     defaults = entry.details.get("defaults", {})
     resources = Quotas(admin, entities) if entities.has_quotas else Configs(admin, entities, defaults)
-    change, skipped = plan_undo(resources, entry)
-    for error in skipped.values():
+    reverse = plan_undo(resources, entry)
+    change = reverse.change
+    for error in reverse.skipped.values():
         is_deleted = error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         raise Refused(error.code, f"The topic '{entities.names[0]}' does not exist.") if is_deleted else error
-    if change.former == change.new:
-        data = render.edit_data(resources.edit(change.former, change.new), changed=False)
-        return Report("The values are already those before that change.\n", data)
-    return change_configs(resources, change, dry_run=dry_run, yes=yes)
+    if reverse.pending:
+        return change_configs(resources, change, dry_run=dry_run, yes=yes)
+    if not dry_run:
+        raise_first_error(carry_out_undo(reverse, None))
+    data = render.edit_data(resources.edit(change.former, change.new), changed=False)
+    return Report("The values are already those before that change.\n", data)
 
 
 def _alter_configs(
@@ -105,9 +108,12 @@ def _alter_configs(
         raise
 
 
-def change_configs(resources: EntityConfigs, change: ConfigChange, *, dry_run: bool, yes: bool) -> Report:
-    """Show a change of resources that were just read, and make it. Raises Failure."""
-    edit = resources.edit(change.former, change.new)
+def change_configs(
+    resources: EntityConfigs, change: ConfigChange, *, dry_run: bool, yes: bool, unlisted: Collection[str] = ()
+) -> Report:
+    """Show a change of resources that were just read, and make it. The `unlisted` configs are only sent."""
+    former, new = ({name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new))
+    edit = resources.edit(former, new)
     losses = find_losses(resources, change.former, change.new) if isinstance(resources, Configs) else Losses()
     lines = "".join(f"{line}\n" for line in (*render.changes(edit), *losses.lines))
     data = render.edit_data(edit, changed=not dry_run)

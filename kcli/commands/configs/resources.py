@@ -39,6 +39,9 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
     def name(self, key: str) -> str:
         return key
 
+    def describe(self, key: str, value: ConfigValue) -> str:
+        return f"{key} not set" if value is None else super().describe(key, value)
+
     def matches(self, key: str, actual: ConfigValue, requested: ConfigValue) -> bool:
         return plan.is_same_value(actual, requested)
 
@@ -180,11 +183,7 @@ class Quotas(EntityConfigs):
         return _as_quotas(former), _as_quotas(new)
 
     def _alter(self, values: Values, *, validate_only: bool) -> None:
-        # Brokers reject the deletion of a quota that is not set.
-        quotas = {
-            name: value for name, value in _as_quotas(values).items() if value is not None or name in self.current
-        }
-        self.admin.alter_client_quotas(self._entity, quotas, validate_only=validate_only)
+        self.admin.alter_client_quotas(self._entity, _as_quotas(values), validate_only=validate_only)
 
 
 def _as_quotas(values: Values) -> dict[str, float | None]:

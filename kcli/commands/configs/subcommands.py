@@ -6,6 +6,7 @@ import click
 
 from kcli import server_files
 from kcli.changes import change_history
+from kcli.changes.execution import carry_out, raise_first_error
 from kcli.changes.journal import ChangeEntry, entry_data
 from kcli.client.admin import Admin
 from kcli.client.connection import contexts, properties, target
@@ -138,16 +139,17 @@ def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) 
             suggestion = did_you_mean(topic, (listed.name for listed in admin.list_topics()))
             raise Failure(f"Topic '{topic}' does not exist", suggestion)
     current, source_values = (_own_topic_settings(admin, topic) for topic in (destination, source))
-    new = {name: value for name, value in source_values.items() if current.get(name) != value}
-    deleted = [name for name in current if name not in source_values]
-    if not new and not deleted:
-        return Report("The topics have the same settings.\n", {"changed": False, "entity": [], "settings": []})
+    values = {**source_values, **dict.fromkeys(name for name in current if name not in source_values)}
     configs = Configs(admin, ConfigEntities(("topics",), (destination,)))
-    values = {**new, **dict.fromkeys(deleted)}
-    configs.read(values)  # for the defaults, and for the records that would be lost
+    configs.read(values)  # for the defaults
     former = {name: current.get(name) for name in values}
     change = alter.ConfigChange(configs, former, values, ALTER, {destination: ids[destination]}, is_derived=True)
-    return alter.change_configs(configs, change, dry_run=dry_run, yes=yes)
+    if former != values:
+        equal = [name for name in values if former[name] == values[name]]
+        return alter.change_configs(configs, change, dry_run=dry_run, yes=yes, unlisted=equal)
+    if not dry_run:
+        raise_first_error(carry_out(change, None))
+    return Report("The topics have the same settings.\n", {"changed": False, "entity": [], "settings": []})
 
 
 def _own_topic_settings(admin: Admin, topic: str) -> dict[str, str]:

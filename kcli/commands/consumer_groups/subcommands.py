@@ -3,9 +3,8 @@
 import click
 
 from kcli.changes import change_history
-from kcli.changes.execution import carry_out
 from kcli.changes.resources import topic_ids
-from kcli.changes.undo import plan_undo
+from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
@@ -42,14 +41,19 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     recorded = render.parse_offset_rows(change.former)
     for name in recorded:
         _require_inactive(admin, name)
-    reverse, skipped = plan_undo(CommittedOffsets(admin), change)
-    lost = {partition: error for (name, partition), error in skipped.items() if recorded[name][partition] is not None}
+    undo_plan = plan_undo(CommittedOffsets(admin), change)
+    reverse = undo_plan.change
+    lost = {
+        partition: error
+        for (name, partition), error in undo_plan.skipped.items()
+        if recorded[name][partition] is not None
+    }
     failures = unknown.error_lines(lost)
     current = by_group({key: reverse.former.get(key) for key in reverse.new})
     if dry_run:
         return dry_runs.report(render.planned_offsets(current, by_group(reverse.new)), failures)
     preview = render.undo_preview(current, by_group(reverse.new))
-    errors = carry_out(reverse, Prompt([*failures, *preview], "Restore these offsets?", yes))
+    errors = carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes))
     restored = by_group({key: offset for key, offset in reverse.new.items() if errors[key] is None})
     # A user at a terminal has seen the lines with the prompt.
     is_shown = confirmation.is_interactive() and not any(errors.values())

@@ -14,7 +14,7 @@ from kcli.changes import change_history
 from kcli.changes.execution import Change, carry_out
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.resources import Errors
-from kcli.changes.undo import plan_undo
+from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model.features import Feature
 from kcli.command_line import argparse4j, options
@@ -198,17 +198,21 @@ def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes:
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"steps": []})
     resources = FeatureLevels(admin, {})
-    reverse = plan_undo(resources, change).change
-    steps = {
-        action: levels for action, levels in plan.reverse_changes(reverse.new, resources.features).items() if levels
-    }
-    resources.modes = {name: action for action, levels in steps.items() for name in levels}
-    levels = {name: reverse.new[name] for name in resources.modes}
+    undo_plan = plan_undo(resources, change)
+    reverse = undo_plan.change
+    # Where a broker reports the previous level already, the entry tells the direction.
+    current = {name: level for name, level in reverse.former.items() if level != reverse.new[name]}
+    resources.modes = plan.reverse_modes(reverse.new, {**(change.new or {}), **current})
     prompt = Prompt([f"  {render.recorded(reverse.former, reverse.new)}"], "Restore these levels?", yes)
-    errors = (
-        resources.update(levels, validate_only=True) if dry_run else carry_out(reverse._replace(new=levels), prompt)
-    )
-    reports = [_report(action, reverse._replace(new=step), errors, dry_run=dry_run) for action, step in steps.items()]
+    errors = resources.update(reverse.new, validate_only=True) if dry_run else carry_out_undo(undo_plan, prompt)
+    steps = dict[str, dict[str, int]]()
+    for name, level in reverse.new.items():
+        if name in undo_plan.pending or errors[name]:
+            steps.setdefault(resources.modes[name], {})[name] = level
+    reports = [
+        _report(mode, reverse._replace(new=steps[mode]), errors, dry_run=dry_run)
+        for mode in sorted(steps, reverse=True)
+    ]
     text = "".join(report.text for report in reports) or "The levels are already those before that change.\n"
     failures = tuple(line for report in reports for line in report.failures)
     return Report(text, {"steps": [report.data for report in reports]}, failures)

@@ -98,7 +98,12 @@ def _still_moving(admin: Admin, run: Run) -> list[str]:
 
 
 def _plan(target: Target, run: Run, mode: Mode) -> Plan:
-    plan = plan_undo(run.record, read_state(target.admin, run.record))
+    state, warnings = journal.with_last_run(
+        target.cluster_id,
+        read_state(target.admin, run.record),
+        lambda resource, field: field in run.record.get(resource, {}),
+    )
+    plan = plan_undo(run.record, state)._replace(warnings=warnings)
     if moving := _still_moving(target.admin, run):
         plan = plan._replace(
             refusals=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)

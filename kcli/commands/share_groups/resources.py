@@ -44,7 +44,7 @@ class _Deletion(ClusterResources[str, Starts]):
     """The value has the start offsets that go with a key."""
 
     journal = JOURNAL
-    visible_s = GroupOffsets.visible_s
+    may_lag = False
 
     def plan(self, action: str, keys: Iterable[str]) -> Change[str, Starts]:
         new: dict[str, Starts] = {key: {} for key in keys}

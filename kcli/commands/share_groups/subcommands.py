@@ -1,8 +1,7 @@
 """kcli share-groups history, undo: list and undo changes."""
 
 from kcli.changes import change_history
-from kcli.changes.execution import carry_out
-from kcli.changes.undo import plan_undo
+from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.command_line import dry_runs, options
 from kcli.command_line.confirmation import Prompt
@@ -37,9 +36,10 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if not groups:
         raise Failure(f"The groups had no start offsets before change {change.id}")
     existing = {name for name in groups if reset.require_inactive(admin, name)}
-    reverse, skipped = plan_undo(resources, change)
+    undo_plan = plan_undo(resources, change)
+    reverse = undo_plan.change
     former = by_group({key: offset for key, offset in reverse.new.items() if offset is not None})
-    failures = resets.failures(by_group(skipped))
+    failures = resets.failures(by_group(undo_plan.skipped))
     if dry_run:
         changes = [
             f"set the start offset of {name} in {topic}-{partition} to {offset}"
@@ -49,7 +49,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
         return dry_runs.report(changes, failures)
     current = {name: describe.start_offsets(admin, name, {}) if name in existing else {} for name in former}
     preview = [line for name, offsets in former.items() for line in render.outlook(name, offsets, current[name])]
-    answers = by_group(carry_out(reverse, Prompt([*failures, *preview], "Restore these offsets?", yes)))
+    answers = by_group(carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes)))
     restored = {
         name: {key: offset for key, offset in offsets.items() if answers[name].get(key) is None}
         for name, offsets in former.items()

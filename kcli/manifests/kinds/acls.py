@@ -16,6 +16,8 @@ from kcli.manifests.model import ACLS, GRANTED, USERS, Node, Path, Severity, Ste
 from kcli.manifests.notation import acl_sentences, names
 from kcli.manifests.notation.node_reader import NodeReader
 
+ACCOUNT_NUMBER = re.compile("User:[0-9]+")
+
 
 class Acls(Kind):
     section = ACLS
@@ -56,7 +58,7 @@ class Acls(Kind):
 
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
         sentences = dict[str, dict[str, str]]()
-        for acl in admin.describe_acls():
+        for acl in _with_spellings(admin, admin.describe_acls(), query.names):
             if acl_sentences.is_expressible(acl):
                 sentences.setdefault(acl.entry.principal, {})[acl_sentences.sentence_of(acl)] = GRANTED
             else:
@@ -89,6 +91,25 @@ class Acls(Kind):
             for (change, sentence), response in zip(acls.values(), responses, strict=True)
             if isinstance(response, Refused)
         ]
+
+
+def _with_spellings(admin: Admin, acls: Sequence[Acl], principals: Collection[str]) -> Sequence[Acl]:
+    """All ACLs, in which these principals are spelled as in the manifest.
+
+    Confluent Cloud reports an account by its number, unless the request specifies its name.
+    """
+    listed = dict[str, set[Acl]]()
+    for acl in acls:
+        listed.setdefault(acl.entry.principal, set()).add(acl)
+    numbers = [name for name in listed if ACCOUNT_NUMBER.fullmatch(name) and name not in principals]
+    for principal in [name for name in principals if name not in listed] if numbers else ():
+        listed[principal] = {*admin.describe_acls(None, principal)}
+        # Otherwise --prune would revoke the same ACLs under the number.
+        for number in numbers:
+            renamed = {Acl(acl.pattern, acl.entry._replace(principal=number)) for acl in listed[principal]}
+            if listed.get(number) == renamed:
+                del listed[number]
+    return sorted(acl for acls_of_principal in listed.values() for acl in acls_of_principal)
 
 
 def _why_useless(acl: Acl) -> str | None:

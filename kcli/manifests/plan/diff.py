@@ -9,6 +9,7 @@ from kcli.manifests.kinds import KINDS, shown, title
 from kcli.manifests.model import (
     ACLS,
     ID,
+    IDEMPOTENT_STEPS,
     TOPICS,
     UNSPECIFIED,
     USERS,
@@ -116,7 +117,9 @@ def _other_principals(manifest: Manifest, state: State) -> list[str]:
 
 
 def still_to_do(changes: Iterable[Change], seen: State, state: State) -> tuple[list[Change], list[str]]:
-    """The changes without what somebody else has done meanwhile, and a line for each thing that they did differently.
+    """The changes to send, and a line for each thing that somebody else has changed to another value meanwhile.
+
+    A change that seems to be made already is left out only if a second request would fail.
 
     seen   the state that the changes were planned from
     state  that of their resources now
@@ -126,13 +129,14 @@ def still_to_do(changes: Iterable[Change], seen: State, state: State) -> tuple[l
     for change in changes:
         resource = change.resource
         current = state.get(change.resource, {})
-        if change.step != Step.SET_PASSWORDS and not differences({resource: change.new}, state):
+        is_idempotent = change.step in IDEMPOTENT_STEPS
+        if not is_idempotent and change.step != Step.SET_PASSWORDS and not differences({resource: change.new}, state):
             continue
         if resource.section == TOPICS and current.get(ID) != seen.get(resource, {}).get(ID):
             event = "deleted" if not current else "created" if resource not in seen else "deleted and created again"
             conflicts.append(f"{title(resource)} was {event}")
             continue
-        fields = [field for field, old in change.old.items() if current.get(field) == old]
+        fields = [field for field, old in change.old.items() if is_idempotent or current.get(field) == old]
         conflicts += [
             f"{title(resource)}: {field} was {shown(resource, field, old)}, "
             f"and is now {shown(resource, field, current.get(field))}"

@@ -2,10 +2,12 @@
 
 from collections.abc import Iterable, Mapping
 
+from kcli.client.connection.properties import HIDDEN
 from kcli.manifests import kinds
 from kcli.manifests.kinds import KINDS, shown, title
 from kcli.manifests.model import (
     ID,
+    IDEMPOTENT_STEPS,
     RANGE,
     REPLICAS,
     TOPICS,
@@ -13,6 +15,7 @@ from kcli.manifests.model import (
     USERS,
     Change,
     Edit,
+    Edits,
     Plan,
     Resource,
     State,
@@ -61,6 +64,20 @@ def moved_topics(record: Record) -> list[str]:
     """The topics whose number of replicas a run has changed, or has begun to."""
     topics = ((resource.name, fields) for resource, fields in record.items() if resource.section == TOPICS)
     return [name for name, fields in topics if None not in fields.get(REPLICAS, (None,))]
+
+
+def unreported_values(record: Record, state: State) -> Edits:
+    """The values that a run has set by idempotent requests, where a broker still reports the previous ones."""
+    unreported = dict[Resource, dict[str, str | None]]()
+    for resource, fields in record.items():
+        current = state.get(resource, {})
+        if resource.section == TOPICS and fields.get(ID) != (current.get(ID), current.get(ID)):
+            continue
+        for field, (old, new) in fields.items():
+            is_missing = current.get(field) == old and new not in (old, HIDDEN)
+            if is_missing and KINDS[resource.section].step(field, old, new) in IDEMPOTENT_STEPS:
+                unreported.setdefault(resource, {})[field] = new
+    return unreported
 
 
 def plan_undo(record: Record, state: State) -> Plan:

@@ -153,10 +153,10 @@ def test_a_creation_is_in_the_journal_before_its_response(session):
     assert ("so undo does not delete it" in err, code, "new" in session.world.topics) == (True, 1, True)
 
 
-def test_exit_code_0_needs_the_result_in_the_cluster(session):
+def test_an_acknowledged_change_that_no_read_shows_ends_with_a_warning(session):
     session.after_next("incremental_alter_configs", lambda: session.script("set t retention.ms=5"))
     _, err, code = session.kcli(SET_RETENTION)
-    assert ("does not report it for retention.ms" in err, code) == (True, 1)
+    assert ("does not report it yet for retention.ms" in err, code) == (True, 0)
 
 
 def test_a_script_says_that_it_has_replaced_a_value_and_records_that_one(session):

@@ -147,7 +147,13 @@ def test_nothing_new_is_sent_behind_a_batch_in_doubt() -> None:
 
 
 @pytest.mark.parametrize(
-    "error", [ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, ErrorCode.NETWORK_EXCEPTION]
+    "error",
+    [
+        ErrorCode.REQUEST_TIMED_OUT,
+        ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+        ErrorCode.NETWORK_EXCEPTION,
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ],
 )
 def test_these_errors_leave_a_batch_in_doubt(error: int) -> None:
     box = outbox(1)
@@ -208,6 +214,16 @@ def test_a_batch_that_is_too_large_is_halved_and_keeps_its_numbers() -> None:
         [b"0.2", b"0.3", b"0.4"],
         [b"1.0"],
     ]
+
+
+def test_an_uncertain_batch_is_split_and_its_halves_never_get_new_numbers() -> None:
+    queue = outbox(4)
+    for now_ms, error in ((0, ErrorCode.NETWORK_EXCEPTION), (100, ErrorCode.MESSAGE_TOO_LARGE)):
+        (whole,) = taken(queue, now_ms)
+        assert queue.on_error(whole, error, now_ms) is AGAIN
+    halves = taken(queue, 200)
+    assert numbers(halves) == [(0, 0), (0, 2)]
+    assert [queue.on_error(half, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 200) for half in halves] == [FAILED, FAILED]
 
 
 def test_a_single_record_that_is_too_large_is_given_up() -> None:

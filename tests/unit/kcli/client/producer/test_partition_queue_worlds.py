@@ -5,6 +5,7 @@ from collections import Counter
 
 import pytest
 
+from kcli.client.model.uncertain_errors import UNCERTAIN
 from kcli.client.pipeline.decoding import own_records
 from kcli.client.producer.partition_queue import IN_THE_LOG, QueuedBatch
 from kcli.client.producer.produce_request import NO_RESPONSE
@@ -85,7 +86,7 @@ class World:
         if not error:
             error, _ = self.log.append(data)
             if not error and self.rng.random() < self.trouble:
-                error = self.rng.choice([ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, ErrorCode.REQUEST_TIMED_OUT])
+                error = self.rng.choice(sorted(UNCERTAIN))
         self.connection.append((parcel, error))
         return None
 

@@ -1,0 +1,65 @@
+"""Compare what a broker reports with what the journal last recorded of the same resources.
+
+If the two differ, the broker is lagging, or somebody else has made a change since. No request tells which of the two.
+"""
+
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from typing import Generic, NamedTuple
+
+from kcli.changes.outcomes import UNKNOWN
+from kcli.changes.resources import ClusterResources, Key, Resources, TopicIds, Value
+from kcli.errors import few_of
+from kcli.printing import print_message
+
+# Every change searches so many entries of its tool.
+RECENT_ENTRIES = 20
+
+
+class RecordedValue(NamedTuple, Generic[Value]):
+    """The value that the change with this entry has set."""
+
+    entry: str
+    value: Value
+
+
+def find_contradictions(
+    resources: Resources[Key, Value], reported: Mapping[Key, Value], topic_ids: TopicIds
+) -> dict[Key, RecordedValue[Value]]:
+    """The keys for which the last entry that has changed them has another value than the reported one."""
+    if resources.journal is None or not resources.may_lag or not isinstance(resources, ClusterResources):
+        return {}
+    contradictions = {}
+    pending = {*reported}
+    for entry in resources.journal.recent_unchecked(resources.admin.cluster_id(), RECENT_ENTRIES) if pending else ():
+        # No schema has checked the entry. `history` and `undo` report it if it is corrupt.
+        with suppress(AttributeError, LookupError, TypeError, ValueError):
+            new = resources.from_entry(entry)[1]
+            is_comparable = entry.outcome != UNKNOWN and entry.topic_ids.items() <= topic_ids.items()
+            for key in [key for key in new if key in pending]:
+                pending.remove(key)
+                if (
+                    is_comparable
+                    and resources.is_visible(key, new[key])
+                    and not resources.matches(key, reported[key], new[key])
+                ):
+                    contradictions[key] = RecordedValue(entry.id, new[key])
+    return contradictions
+
+
+def warn_of_contradictions(
+    resources: Resources[Key, Value], contradictions: Mapping[Key, RecordedValue[Value]], consequence: str
+) -> None:
+    by_entry = dict[str, list[str]]()
+    for key, recorded in contradictions.items():
+        by_entry.setdefault(recorded.entry, []).append(resources.describe(key, recorded.value))
+    for entry, values in by_entry.items():
+        print_message(f"Warning: {contradiction(entry, values)} {consequence}")
+
+
+def contradiction(entry: str, values: Collection[str]) -> str:
+    """The sentences for the values of an entry that a broker does not report."""
+    return (
+        f"the broker does not report the result of change {entry}: {few_of(values)}. "
+        "It may be lagging, or somebody else has made another change."
+    )

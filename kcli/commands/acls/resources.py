@@ -1,0 +1,104 @@
+"""ACLs, and the filters that remove them, as the resources of a change."""
+
+from collections.abc import Collection, Mapping
+
+from kcli.changes.journal import ChangeEntry, Document, journal_of_changes
+from kcli.changes.resources import ClusterResources, Errors
+from kcli.client.admin import Admin
+from kcli.client.model.acls import Acl, AclRemoval
+from kcli.commands.acls import plan, render
+from kcli.errors import Refused
+
+JOURNAL = journal_of_changes("acls")
+# For more resources than this, one request for all ACLs of a principal is quicker than one for each.
+MAX_DESCRIBED_PATTERNS = 20
+MatchingAcls = Mapping[AclRemoval, frozenset[Acl]]
+
+
+class Acls(ClusterResources[Acl, bool]):
+    """The value is whether an ACL exists."""
+
+    journal = JOURNAL
+
+    def read(self, keys: Collection[Acl]) -> dict[Acl, bool]:
+        is_wide = len({acl.pattern for acl in keys}) > MAX_DESCRIBED_PATTERNS
+        filters = dict.fromkeys((None if is_wide else acl.pattern, acl.entry.principal) for acl in keys)
+        existing = {acl for pattern, principal in filters for acl in self.admin.describe_acls(pattern, principal)}
+        return {acl: acl in existing for acl in keys}
+
+    def send(self, values: Mapping[Acl, bool]) -> Errors[Acl]:
+        added = [acl for acl, exists in values.items() if exists]
+        removals = {AclRemoval(*acl): acl for acl, exists in values.items() if not exists}
+        errors = dict(self.admin.create_acls(added)) if added else {}
+        try:
+            results = self.admin.delete_acls(removals) if removals else {}
+        except Refused as refused:
+            results = dict.fromkeys(removals, refused)
+        return errors | {removals[removal]: error for removal, error in results.items() if isinstance(error, Refused)}
+
+    def name(self, key: Acl) -> str:
+        return _filter_name(AclRemoval(*key))
+
+    def describe(self, key: Acl, value: bool) -> str:
+        return f"{self.name(key)} was {'added' if value else 'removed'}"
+
+    def to_entry(self, former: Mapping[Acl, bool], new: Mapping[Acl, bool]) -> Document | None:
+        changed = [acl for acl in new if new[acl] != former.get(acl, new[acl])]
+        added = render.data([acl for acl in changed if new[acl]])
+        removed = render.data([acl for acl in changed if not new[acl]])
+        return {"former": removed, "new": added} if changed else None
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[dict[Acl, bool], dict[Acl, bool]]:
+        new = dict.fromkeys(plan.of_data(entry.former), False) | dict.fromkeys(plan.of_data(entry.new or ()), True)
+        return {acl: not exists for acl, exists in new.items()}, new
+
+
+class AclFilters(ClusterResources[AclRemoval, frozenset[Acl]]):
+    """The key is a filter as it was typed, and the value has the ACLs that match it."""
+
+    journal = JOURNAL
+
+    def __init__(self, admin: Admin) -> None:
+        super().__init__(admin)
+        self._removed: MatchingAcls = {}  # according to the controller
+
+    def read(self, keys: Collection[AclRemoval]) -> MatchingAcls:
+        filters = {key: (key.pattern, key.entry.principal if key.entry else None) for key in keys}
+        described = {
+            acl_filter: self.admin.describe_acls(*acl_filter) for acl_filter in dict.fromkeys(filters.values())
+        }
+        return {
+            key: frozenset(acl for acl in described[filters[key]] if key.entry in (None, acl.entry)) for key in keys
+        }
+
+    def send(self, values: MatchingAcls) -> Errors[AclRemoval]:
+        results = self.admin.delete_acls([*values])
+        self._removed = {key: frozenset(acls) for key, acls in results.items() if not isinstance(acls, Refused)}
+        return {key: error for key, error in results.items() if isinstance(error, Refused)}
+
+    def name(self, key: AclRemoval) -> str:
+        return _filter_name(key)
+
+    def removed(self, former: MatchingAcls) -> list[Acl]:
+        """The ACLs in the controller's response, and those that were read: a repeated request finds none of them."""
+        return sorted({acl for matching in (former, self._removed) for acls in matching.values() for acl in acls})
+
+    def to_entry(self, former: MatchingAcls, new: MatchingAcls) -> Document | None:
+        return {"former": render.data(acls), "new": []} if (acls := self.removed(former)) else None
+
+    def from_entry(self, entry: ChangeEntry) -> tuple[MatchingAcls, MatchingAcls]:
+        """An entry has single ACLs, each of which is also a filter."""
+        former, new = (
+            {AclRemoval(*acl): frozenset([acl] if exists else []) for acl, exists in side.items()}
+            for side in Acls(self.admin).from_entry(entry)
+        )
+        return former, new
+
+    def describe(self, key: AclRemoval, value: frozenset[Acl]) -> str:
+        return f"{self.name(key)} was {'added' if value else 'removed'}"
+
+
+def _filter_name(acl_filter: AclRemoval) -> str:
+    pattern, entry = acl_filter
+    acls = "the ACLs" if entry is None else f"the ACL {entry.permission} {entry.principal} {entry.operation}"
+    return f"{acls} on {pattern.kind} {pattern.name}"
