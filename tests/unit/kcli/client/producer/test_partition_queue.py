@@ -99,7 +99,7 @@ def test_waiting_for_a_predecessor_is_no_try() -> None:
     box = outbox(1, 1, settings=SETTINGS._replace(retries=3))
     for now in (0, 1000, 2000, 3000):
         first, second = taken(box, now)
-        assert box.on_error(first, ErrorCode.NOT_LEADER_OR_FOLLOWER, now) is (AGAIN if now < 3000 else FAILED)
+        assert box.on_error(first, ErrorCode.NOT_ENOUGH_REPLICAS, now) is (AGAIN if now < 3000 else FAILED)
         assert box.on_error(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, now) is AGAIN
 
 

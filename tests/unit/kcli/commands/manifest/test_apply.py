@@ -47,7 +47,7 @@ WRITES = (
 @pytest.fixture(autouse=True)
 def _prepare(place, monkeypatch):
     monkeypatch.setenv("PASSWORD", "sesame")
-    monkeypatch.setattr(execution, "FINAL_VISIBLE_S", 0)
+    monkeypatch.setattr(execution, "READ_BACK_S", 0)
     place.script(BEFORE)
     place.write(MANIFEST)
 
