@@ -31,19 +31,18 @@ def find_contradictions(
         return {}
     contradictions = {}
     pending = {*reported}
-    for entry in resources.journal.recent_unchecked(resources.admin.cluster_id(), RECENT_ENTRIES) if pending else ():
+    for entry in resources.journal.recent_unchecked(RECENT_ENTRIES) if pending else ():
         # No schema has checked the entry. `history` and `undo` report it if it is corrupt.
         with suppress(AttributeError, LookupError, TypeError, ValueError):
-            new = resources.from_entry(entry)[1]
-            is_comparable = entry.outcome != UNKNOWN and entry.topic_ids.items() <= topic_ids.items()
-            for key in [key for key in new if key in pending]:
-                pending.remove(key)
-                if (
-                    is_comparable
-                    and resources.is_visible(key, new[key])
-                    and not resources.matches(key, reported[key], new[key])
-                ):
-                    contradictions[key] = RecordedValue(entry.id, new[key])
+            recorded = {key: value for key, value in resources.from_entry(entry)[1].items() if key in pending}
+            if not recorded or entry.cluster_id != resources.admin.cluster_id():
+                continue
+            pending -= recorded.keys()
+            if entry.outcome == UNKNOWN or not entry.topic_ids.items() <= topic_ids.items():
+                continue
+            for key, value in recorded.items():
+                if resources.is_visible(key, value) and not resources.matches(key, reported[key], value):
+                    contradictions[key] = RecordedValue(entry.id, value)
     return contradictions
 
 

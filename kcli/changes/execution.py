@@ -218,7 +218,7 @@ def warn_of_unreported(names: Collection[str]) -> None:
     """Report the resources of an acknowledged change whose new values no read has shown."""
     print_message(
         f"Warning: the cluster accepted the change, but does not report it yet for {few_of(names)}. "
-        "The broker may be lagging, or somebody else has made another change."
+        "The broker may be lagging or may ignore that change, or somebody else has made another one."
     )
 
 

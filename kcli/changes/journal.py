@@ -220,13 +220,12 @@ class Journal(Generic[EntryType]):
                 return last if last.cluster_id == cluster_id else None
         return None
 
-    def recent_unchecked(self, cluster_id: str | None, count: int) -> Iterator[EntryType]:
-        """The entries of a cluster among the newest `count`, without the schema, whose library is slow to import."""
+    def recent_unchecked(self, count: int) -> Iterator[EntryType]:
+        """The newest `count` entries of all clusters, without the schema, whose library is slow to import."""
         with suppress(Failure):
             for entry in islice(self._newest_ids(), count):
                 with suppress(OSError, LookupError, TypeError, ValueError):
-                    if (document := self._unchecked_document(entry))["cluster_id"] == cluster_id:
-                        yield self._read(entry, document)
+                    yield self._read(entry, self._unchecked_document(entry))
 
     def find(self, entry: str | None, cluster_id: str | None) -> EntryType:
         """The entry with this id, or for None the newest one of this cluster. Raises Failure if there is none."""

@@ -131,17 +131,17 @@ def test_a_run_stops_where_somebody_else_has_changed_the_same_thing(place, lines
     assert place.manifest(*APPLY)[2] == 0
 
 
-def test_a_concurrent_change_of_another_config_is_not_reverted(place):
+def test_a_value_that_appears_after_the_plan_is_sent_and_undo_leaves_other_configs(place):
     after_the_plan(place, "set orders segment.ms=2000 flush.ms=7")
-    assert "topic-settings" not in [change["step"] for change in place.data(*APPLY)["made"]]
+    assert "topic-settings" in [change["step"] for change in place.data(*APPLY)["made"]]
     assert place.manifest(*UNDO)[2] == 0
-    assert place.world.settings["orders"] == {"segment.ms": "2000", "flush.ms": "7"}
+    assert place.world.settings["orders"] == {"segment.ms": "1000", "flush.ms": "7"}
 
 
-def test_a_run_is_not_done_if_an_earlier_change_has_been_reverted(place):
+def test_an_acknowledged_change_that_the_last_read_does_not_show_ends_with_a_warning(place):
     when_creating_acls(place, "set orders segment.ms=1000")
     _, error, code = place.manifest(*APPLY)
-    assert (code, "topic orders: segment.ms is 1s instead of 2s" in error) == (1, True)
+    assert (code, "does not report it yet for topic orders" in error) == (0, True)
 
 
 def test_nothing_is_revoked_after_a_grant_was_refused(place):
