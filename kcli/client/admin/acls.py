@@ -5,10 +5,12 @@ from typing import Any
 
 from kcli.client.admin import response_values
 from kcli.client.admin.features import advise_on_upgrade
-from kcli.client.admin.kafka_python import KafkaPythonRequest
 from kcli.client.admin.routing import Routing
 from kcli.client.model.acls import Acl, AclEntry, AclRemoval, ResourcePattern
 from kcli.errors import Refused
+from kcli_protocol.messages.create_acls import AclCreation, CreateAclsRequest
+from kcli_protocol.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
+from kcli_protocol.messages.describe_acls import DescribeAclsRequest
 
 KINDS = ("UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER")
 MATCHES = ("UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED")
@@ -23,18 +25,14 @@ ANY = 1  # the code in a filter
 def describe_acls(
     kafka: Routing, pattern: ResourcePattern | None = None, principal: str | None = None
 ) -> tuple[Acl, ...]:
-    response = kafka.request(
-        KafkaPythonRequest("DescribeAcls", **_filter(pattern, None) | {"principal_filter": principal})
-    )
+    response = kafka.request(DescribeAclsRequest(**_filter(pattern, None) | {"principal_filter": principal}))
     response_values.raise_error(response)
     return tuple(sorted(_acl(resource, row) for resource in response.resources for row in resource.acls))
 
 
 def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused | None]:
     def send(broker: int, acls_to_create: list[Acl]) -> dict[Acl, Refused | None]:
-        response = kafka.change_at(
-            broker, KafkaPythonRequest("CreateAcls", creations=list(map(_creation, acls_to_create)))
-        )
+        response = kafka.change_at(broker, CreateAclsRequest(creations=list(map(_creation, acls_to_create))))
         return dict(zip(acls_to_create, map(_creation_error, response.results), strict=True))
 
     def find_results(acls_to_create: Collection[Acl]) -> dict[Acl, None]:
@@ -46,8 +44,8 @@ def create_acls(kafka: Routing, acls: Collection[Acl]) -> Mapping[Acl, Refused |
 
 def delete_acls(kafka: Routing, removals: Collection[AclRemoval]) -> Mapping[AclRemoval, tuple[Acl, ...] | Refused]:
     def send(broker: int, removals_to_send: list[AclRemoval]) -> dict[AclRemoval, tuple[Acl, ...] | Refused]:
-        filters = [_filter(removal.pattern, removal.entry) for removal in removals_to_send]
-        response = kafka.change_at(broker, KafkaPythonRequest("DeleteAcls", filters=filters))
+        filters = [DeleteAclsFilter(**_filter(removal.pattern, removal.entry)) for removal in removals_to_send]
+        response = kafka.change_at(broker, DeleteAclsRequest(filters=filters))
         return {
             removal: response_values.error_of(row) or _removed_acls(row)
             for removal, row in zip(removals_to_send, response.filter_results, strict=True)
@@ -82,16 +80,16 @@ def _entry(row: Any) -> AclEntry:
     return AclEntry(row.principal, row.host, _name(OPERATIONS, row.operation), _name(PERMISSIONS, row.permission_type))
 
 
-def _creation(one: Acl) -> dict[str, Any]:
-    return {
-        "resource_type": KINDS.index(one.pattern.kind),
-        "resource_name": one.pattern.name,
-        "resource_pattern_type": MATCHES.index(one.pattern.match),
-        "principal": one.entry.principal,
-        "host": one.entry.host,
-        "operation": OPERATIONS.index(one.entry.operation),
-        "permission_type": PERMISSIONS.index(one.entry.permission),
-    }
+def _creation(acl: Acl) -> AclCreation:
+    return AclCreation(
+        resource_type=KINDS.index(acl.pattern.kind),
+        resource_name=acl.pattern.name,
+        resource_pattern_type=MATCHES.index(acl.pattern.match),
+        principal=acl.entry.principal,
+        host=acl.entry.host,
+        operation=OPERATIONS.index(acl.entry.operation),
+        permission_type=PERMISSIONS.index(acl.entry.permission),
+    )
 
 
 def _filter(pattern: ResourcePattern | None, entry: AclEntry | None) -> dict[str, Any]:

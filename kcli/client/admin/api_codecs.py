@@ -1,7 +1,6 @@
 """How the requests of each API are encoded, and their responses decoded.
 
-Requests and responses are messages of `kcli_protocol`, for example MetadataRequest. Those about ACLs, quotas and SCRAM
-credentials are kafka-python's (`kcli.client.admin.kafka_python`).
+Requests and responses are messages of `kcli_protocol`, for example MetadataRequest.
 """
 
 from collections.abc import Callable
@@ -44,6 +43,4 @@ def codec(name: str) -> ApiCodec:
 
 
 def codec_of(request: Any) -> ApiCodec:
-    """The codec of a request. A request that brings its own has it as the attribute `codec`."""
-    own_codec: ApiCodec | None = getattr(request, "codec", None)
-    return own_codec or codec(type(request).__name__.removesuffix("Request"))
+    return codec(type(request).__name__.removesuffix("Request"))

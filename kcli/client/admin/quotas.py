@@ -7,11 +7,18 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from kcli.client.admin import response_values
-from kcli.client.admin.kafka_python import KafkaPythonRequest
 from kcli.client.admin.routing import Routing
 from kcli.client.model.quotas import USER, Entity, NewScram, Scram
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest, EntityData, OpData, RequestEntryData
+from kcli_protocol.messages.alter_user_scram_credentials import (
+    AlterUserScramCredentialsRequest,
+    ScramCredentialDeletion,
+    ScramCredentialUpsertion,
+)
+from kcli_protocol.messages.describe_client_quotas import ComponentData, DescribeClientQuotasRequest
+from kcli_protocol.messages.describe_user_scram_credentials import DescribeUserScramCredentialsRequest, UserName
 
 EXACT = 0
 DEFAULT = 1
@@ -23,8 +30,8 @@ NUMBERS = {name: number for number, name in MECHANISMS.items()}
 def describe_client_quotas(
     kafka: Routing, wanted: Mapping[str, str | bool | None]
 ) -> Mapping[Entity, Mapping[str, float]]:
-    components = [{"entity_type": kind, **_match(name)} for kind, name in wanted.items()]
-    response = kafka.request(KafkaPythonRequest("DescribeClientQuotas", components=components, strict=True))
+    components = [_component(kind, name) for kind, name in wanted.items()]
+    response = kafka.request(DescribeClientQuotasRequest(components=components, strict=True))
     response_values.raise_error(response)
     return {_entity(row.entity): {part.key: part.value for part in row.values} for row in response.entries or ()}
 
@@ -37,15 +44,13 @@ def _entity(parts: Iterable[Any]) -> Entity:
 def alter_client_quotas(
     kafka: Routing, entity: Entity, changes: Mapping[str, float | None], *, validate_only: bool = False
 ) -> None:
-    entry = {
-        "entity": [{"entity_type": kind, "entity_name": name} for kind, name in entity],
-        "ops": [{"key": key, "value": value or 0.0, "remove": value is None} for key, value in changes.items()],
-    }
+    entry = RequestEntryData(
+        entity=[EntityData(entity_type=kind, entity_name=name) for kind, name in entity],
+        ops=[OpData(key=key, value=value or 0.0, remove=value is None) for key, value in changes.items()],
+    )
 
     def send(node: int) -> None:
-        response = kafka.change_at(
-            node, KafkaPythonRequest("AlterClientQuotas", entries=[entry], validate_only=validate_only)
-        )
+        response = kafka.change_at(node, AlterClientQuotasRequest(entries=[entry], validate_only=validate_only))
         for row in response.entries:
             response_values.raise_error(row)
 
@@ -55,8 +60,8 @@ def alter_client_quotas(
 def describe_user_scram_credentials(
     kafka: Routing, users: Collection[str] | None = None
 ) -> Mapping[str, tuple[Scram, ...] | Refused]:
-    requested_users = None if users is None else [{"name": user} for user in users]
-    response = kafka.request(KafkaPythonRequest("DescribeUserScramCredentials", users=requested_users))
+    requested_users = None if users is None else [UserName(user) for user in users]
+    response = kafka.request(DescribeUserScramCredentialsRequest(users=requested_users))
     response_values.raise_error(response)
     return {
         row.user: response_values.error_of(row)
@@ -70,19 +75,19 @@ def describe_user_scram_credentials(
 
 
 def alter_user_scram_credentials(kafka: Routing, user: str, new: Sequence[NewScram], gone: Sequence[str]) -> None:
-    deletions = [{"name": user, "mechanism": NUMBERS[mechanism]} for mechanism in gone]
+    deletions = [ScramCredentialDeletion(name=user, mechanism=NUMBERS[mechanism]) for mechanism in gone]
     upsertions = [
-        {
-            "name": user,
-            "mechanism": NUMBERS[credential.mechanism],
-            "iterations": credential.iterations,
-            "salt": credential.salt,
-            "salted_password": credential.salted_password,
-        }
+        ScramCredentialUpsertion(
+            name=user,
+            mechanism=NUMBERS[credential.mechanism],
+            iterations=credential.iterations,
+            salt=credential.salt,
+            salted_password=credential.salted_password,
+        )
         for credential in new
     ]
 
-    request = KafkaPythonRequest("AlterUserScramCredentials", deletions=deletions, upsertions=upsertions)
+    request = AlterUserScramCredentialsRequest(deletions=deletions, upsertions=upsertions)
 
     def send(node: int) -> None:
         response = kafka.change_at(node, request)
@@ -92,8 +97,8 @@ def alter_user_scram_credentials(kafka: Routing, user: str, new: Sequence[NewScr
     kafka.request_at_controller(send)
 
 
-def _match(name: str | bool | None) -> dict[str, Any]:
+def _component(entity_type: str, name: str | bool | None) -> ComponentData:
     """The filter for a name, where None is the default entity and True is any entity."""
-    if name is True:
-        return {"match_type": ANYBODY, "match": None}
-    return {"match_type": DEFAULT if name is None else EXACT, "match": name}
+    if isinstance(name, str):
+        return ComponentData(entity_type=entity_type, match_type=EXACT, match=name)
+    return ComponentData(entity_type=entity_type, match_type=DEFAULT if name is None else ANYBODY, match=None)

@@ -248,13 +248,6 @@ def test_a_time_out_must_be_a_number() -> None:
         admin_client.connect(Connection((("localhost", 1),), {"request.timeout.ms": "soon"}))
 
 
-def test_kafka_python_is_whole_after_it_was_loaded_in_part() -> None:
-    """The client puts off the package's own imports; somebody who asks for the rest gets it."""
-    import kafka
-
-    assert kafka.KafkaConsumer.__name__ == "KafkaConsumer"
-
-
 def test_a_port_that_hangs_up_after_the_versions_may_need_a_login() -> None:
     with ScriptedBroker({"Metadata": HANG_UP}) as broker, admin(broker) as kafka, pytest.raises(Unreachable) as raised:
         kafka.list_topics()

@@ -6,13 +6,13 @@ import pytest
 
 from kcli import guard
 from kcli.client import admin as admin_client
-from kcli.client.admin.kafka_python import KafkaPythonRequest
 from kcli.client.connection import Connection
 from kcli.client.pipeline.api_versions import VERSIONS, api_name
 from kcli.client.pipeline.network import Network
 from kcli.client.transport.request_kinds import READING, only_reads
 from kcli.guard import ChangeRefused
 from kcli_protocol.api_keys import ApiKey
+from kcli_protocol.messages.alter_client_quotas import AlterClientQuotasRequest
 from kcli_protocol.messages.by_hand import ALL
 from kcli_protocol.messages.create_topics import CreateTopicsRequest
 from kcli_protocol.messages.metadata import MetadataRequest
@@ -41,7 +41,7 @@ def test_only_queries_are_listed():
 def test_a_field_makes_a_dry_run_or_a_creation():
     assert only_reads("CreateTopics", CreateTopicsRequest([], 0, validate_only=True))
     assert not only_reads("CreateTopics", CreateTopicsRequest([], 0, validate_only=False))
-    assert only_reads("AlterClientQuotas", KafkaPythonRequest("AlterClientQuotas", entries=[], validate_only=True))
+    assert only_reads("AlterClientQuotas", AlterClientQuotasRequest(entries=[], validate_only=True))
     assert only_reads("Metadata", MetadataRequest([], allow_auto_topic_creation=False))
     assert not only_reads("Metadata", MetadataRequest([], allow_auto_topic_creation=True))
 
