@@ -3,7 +3,6 @@
 A server that `kcli server-start` has started is recorded in a file, so that `kcli server-stop` finds exactly those.
 """
 
-import importlib.util
 import os
 import select
 import time
@@ -16,6 +15,7 @@ from kcli.cluster.atomic_files import write_atomically, writing
 from kcli.cluster.processes import Process
 from kcli.errors import Failure
 from kcli.files import user_folders
+from kcli_server.background.import_path import python_path
 
 START_TIMEOUT_S = 60.0
 EXIT_TIMEOUT_S = 5.0  # from the closed pipe of a process to its end
@@ -51,11 +51,8 @@ def server_command(config: str, overrides: Sequence[str] = ()) -> list[str]:
 
 
 def server_environment() -> dict[str, str]:
-    """Our environment, with a PYTHONPATH that leads to the server of this installation."""
-    specs = [importlib.util.find_spec(name) for name in ("kcli", "kcli_server")]
-    packages = [os.path.dirname(os.path.dirname(spec.origin)) for spec in specs if spec and spec.origin]
-    path = [*dict.fromkeys(packages), os.environ.get("PYTHONPATH", "")]
-    return {**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, path)), "PYTHONUNBUFFERED": "1"}
+    """Return this process's environment, with a PYTHONPATH that gives a server the same import order."""
+    return {**os.environ, "PYTHONPATH": python_path("kcli", "kcli_server"), "PYTHONUNBUFFERED": "1"}
 
 
 class StartingServer(NamedTuple):

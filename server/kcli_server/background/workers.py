@@ -12,20 +12,15 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from socket import socket, socketpair
 from threading import Lock, Thread
 from typing import BinaryIO
 
-import kcli_protocol
+from kcli_server.background.import_path import python_path
 from kcli_server.background.worker_process import Ended
 from kcli_server.ports import REMOVALS, SYNCS, Disk, ProcessJob, ThreadJob, WorkerDied
 
 _PROGRAM = "import sys; from kcli_server.background import worker_process; worker_process.main(int(sys.argv[1]))"
-# The folders from which the worker imports the same packages as this process.
-_PACKAGES = os.pathsep.join(
-    dict.fromkeys((str(Path(__file__).parents[2]), str(Path(kcli_protocol.__file__).parents[1])))
-)
 _ENVIRONMENT = {
     "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1",  # compaction reads its table of keys at random: large pages save time
     "OPENBLAS_NUM_THREADS": "1",  # NumPy would start a thread for each core, for linear algebra
@@ -143,13 +138,12 @@ class _Process:
     def _start(self) -> None:
         self._socket, remote_end = socketpair()
         self._results = self._socket.makefile("rb")
-        path = os.pathsep.join(filter(None, (_PACKAGES, os.environ.get("PYTHONPATH"))))
         with remote_end:
             self._process = subprocess.Popen(
-                [sys.executable, "-c", _PROGRAM, str(remote_end.fileno())],
+                [sys.executable, "-P", "-c", _PROGRAM, str(remote_end.fileno())],
                 stdin=subprocess.DEVNULL,
                 pass_fds=[remote_end.fileno()],
-                env=_ENVIRONMENT | os.environ | {"PYTHONPATH": path},
+                env=_ENVIRONMENT | os.environ | {"PYTHONPATH": python_path("kcli_server", "kcli_protocol")},
                 process_group=0,
             )
 

@@ -103,11 +103,15 @@ def test_the_tail_of_a_log(tmp_path: Path) -> None:
     assert servers.log_tail(str(tmp_path / "none")) == []
 
 
-def test_a_server_runs_with_this_python_and_not_from_the_current_directory(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_server_runs_with_this_python_and_not_from_the_current_directory() -> None:
     """The current directory may well contain a folder called `server`."""
     assert servers.server_command("c", ["a=b"]) == [sys.executable, "-P", "-m", "kcli_server", "c", "--override", "a=b"]
-    monkeypatch.delenv("PYTHONPATH", raising=False)
-    ours = os.pathsep.join([str(ROOT), str(ROOT / "server")])
-    assert servers.server_environment()["PYTHONPATH"] == ours
+
+
+def test_a_server_gets_our_import_order_without_the_directories_of_a_test_runner(monkeypatch) -> None:
+    standard_library = os.path.dirname(os.__file__)
+    ours = [str(ROOT), str(ROOT / "server")]
     monkeypatch.setenv("PYTHONPATH", "more")
-    assert servers.server_environment()["PYTHONPATH"] == f"{ours}{os.pathsep}more"
+    monkeypatch.setattr(sys, "path", ["/project/tests", "more", ours[0], standard_library, "/site-packages", ours[1]])
+    expected = [os.path.abspath("more"), ours[0], standard_library, "/site-packages", ours[1]]
+    assert servers.server_environment()["PYTHONPATH"].split(os.pathsep) == expected
