@@ -190,7 +190,7 @@ TOOLS = {
     ),
     "replica-verification": Tool(PLAIN, _first_call("listTopics")),
     "server-start": Tool(
-        Layout("{ERROR} Exiting Kafka due to fatal exception (kafka.Kafka$)\n{exception}", "{whole}"),
+        Layout("{ERROR} Exiting Kafka due to fatal exception (kafka.Kafka$)\n{exception}"),
         default=java.RUNTIME,
     ),
     "share-consumer-perf-test": CONSUMER_PERF_TEST,

@@ -6,6 +6,7 @@ and `waits` before that if it needs other controllers to start. If it ends, it c
 --wait-for is one from which the node first reads a byte. If it is closed without one, the parent process has died
 before it could record this one, and the node ends: no command would find it.
 SIGTERM and SIGINT stop the node cleanly. If it cannot start or continue, it prints the reason and exits with 1.
+On SIGQUIT it prints the stacks of its threads and continues, as a JVM does.
 """
 
 import gc
@@ -15,6 +16,7 @@ if __name__ == "__main__":
     gc.set_threshold(0)
 
 import asyncio
+import faulthandler
 import fcntl
 import logging
 import os
@@ -262,6 +264,7 @@ def _notify_parent(ready: int, message: bytes) -> None:
 
 
 if __name__ == "__main__":
+    faulthandler.register(signal.SIGQUIT, sys.stdout)
     exit_code = main(sys.argv[1:])
     with suppress(BrokenPipeError):  # the reader of the log has ended
         sys.stdout.flush()

@@ -23,6 +23,7 @@ from kcli_server.model.settings.definition import REQUIRED, Type, Value, parse
 from kcli_server.model.settings.effective import BrokerSettings, default_of, log_defaults
 from kcli_server.model.settings.group_bounds import contradictions
 from kcli_server.model.settings.validators import host_and_port
+from kcli_server.model.zookeeper_advice import kraft_advice
 
 BROKER_ROLE = "broker"
 CONTROLLER_ROLE = "controller"
@@ -41,11 +42,6 @@ GUARDS = {
     "client.quota.callback.class": "the quotas that `kcli configs` shows apply",
 }
 
-# What replaces zookeeper.connect. The node keeps its broker.id as node.id.
-_SINCE_ZOOKEEPER = (
-    "was removed with ZooKeeper. Set instead: process.roles=broker,controller, controller.listener.names=CONTROLLER, "
-    "controller.quorum.voters={node}@localhost:9093, and listeners=PLAINTEXT://:9092,CONTROLLER://:9093"
-)
 PATTERNS = ("ssl.principal.mapping.rules", "sasl.kerberos.principal.to.local.rules")
 _LOST_BACKSLASH = re.compile(r"(?<!\\)(?:\\\\)*\\([^\\tnrfu\s])")
 _PROVIDED = re.compile(r"\$\{[^}:]*:[^}]*\}")
@@ -231,10 +227,10 @@ def _values(path: str, given: Mapping[str, _Given]) -> dict[str, Value]:
             errors.append((position[name], message))
     if errors:
         if "zookeeper.connect" in given and "process.roles" not in given:
-            node = given["node.id"].value if "node.id" in given else "0"
             missing = f'{path}: Missing required configuration "process.roles" which has no default value.'
-            old = f"{given['zookeeper.connect'].where}: zookeeper.connect {_SINCE_ZOOKEEPER.format(node=node)}"
-            raise ConfigError(f"{missing}\n{old}")
+            old = f"{given['zookeeper.connect'].where}: zookeeper.connect was removed with ZooKeeper."
+            advice = kraft_advice({name: config.value for name, config in given.items()})
+            raise ConfigError(f"{missing}\n{old}\n{advice}")
         raise ConfigError("\n".join(message for _, message in sorted(errors)))
     return values
 

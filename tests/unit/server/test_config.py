@@ -104,8 +104,8 @@ def test_the_old_name_of_the_node_id_still_works() -> None:
 def test_a_file_for_zookeeper_is_refused_with_the_new_settings() -> None:
     lines = refusal(process_roles=None, node_id=None, broker_id="7", zookeeper_connect="localhost:2181").splitlines()
     assert lines[0] == 'server.properties: Missing required configuration "process.roles" which has no default value.'
-    assert lines[1].startswith("server.properties:6: zookeeper.connect was removed with ZooKeeper. Set instead: ")
-    assert "controller.quorum.voters=7@localhost:9093" in lines[1]
+    assert lines[1] == "server.properties:6: zookeeper.connect was removed with ZooKeeper."
+    assert lines[2] == "To use KRaft, remove broker.id, zookeeper.connect, and set:"
 
 
 def test_an_override_takes_precedence_over_the_file() -> None:

@@ -51,11 +51,11 @@ def test_standard_output_has_no_failure_if_it_is_for_data() -> None:
     assert (out, "ClusterAuthorizationException" in err) == ("", True)
 
 
-def test_a_server_that_cannot_start_logs_on_standard_output() -> None:
+def test_a_server_that_cannot_start_logs_only_on_standard_output() -> None:
     invalid = "server.properties:2: Invalid value x for configuration node.id: Not a number of type INT"
     out, err = streams("kafka-server-start.sh server.properties", Failure(invalid))
     assert out.splitlines()[0].endswith("] ERROR Exiting Kafka due to fatal exception (kafka.Kafka$)")
-    assert (out.splitlines()[1], err) == (f"org.apache.kafka.common.config.ConfigException: {invalid}", invalid)
+    assert (out.splitlines()[1], err) == (f"org.apache.kafka.common.config.ConfigException: {invalid}", "")
 
 
 def test_a_failure_repeats_no_password() -> None:

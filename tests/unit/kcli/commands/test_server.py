@@ -2,17 +2,20 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import jsonschema
 import pytest
 
+from kcli_protocol.properties import format_properties
 from tests.support.calls import Calls
-from tests.support.waiting import answers, free_port, until
+from tests.support.waiting import SLOW_STEP_S, answers, free_port, free_ports, until
 
 ROOT = Path(__file__).parents[4]
 SCHEMA = json.loads((ROOT / "schemas/output/server-stop.schema.json").read_text())
@@ -96,6 +99,46 @@ def test_daemon_start_returns_without_a_majority_of_controllers(work: Work) -> N
     out, err, code = work("server-start", "-daemon", "server.properties")
     assert (err, code) == ("", 0)
     assert out.startswith("Server 5 has started, and waits until a majority of the controllers runs: process ")
+
+
+def test_three_zookeeper_files_form_one_cluster_after_following_the_advice(work: Work) -> None:
+    first_port = free_ports(3)
+    configs = {}
+    for node in range(3):
+        path = work.folder / f"{node}.properties"
+        old = {
+            "broker.id": f"{node} # unique",
+            "listeners": f"PLAINTEXT://127.0.0.1:{first_port + node}",
+            "log.dirs": f"data-{node}",
+            "zookeeper.connect": "127.0.0.1:2181",
+        }
+        path.write_text(format_properties(old))
+        _, advice, code = work("server-start", "-daemon", path.name)
+        assert code == 1
+        obsolete = re.search("remove (.*), and set:", advice)[1].split(", ")
+        configs[path] = {name: value for name, value in old.items() if name not in obsolete}
+        configs[path] |= dict(re.findall(r"^  (\S+?)=(.*)", advice, re.MULTILINE))
+
+    assert "join the controller.quorum.voters of all nodes with commas, and set that list on every node" in advice
+    voters = ",".join(config["controller.quorum.voters"] for config in configs.values())
+    for path, config in configs.items():
+        path.write_text(format_properties(config | {"controller.quorum.voters": voters}))
+        assert work("storage", "format", "-t", "8oKgTfwXTvOPGWGdX6gbcQ", "-c", path.name)[2] == 0
+    with ThreadPoolExecutor() as executor:
+        starts = executor.map(lambda path: work("server-start", "-daemon", path.name), configs)
+        assert [code for _, _, code in starts] == [0, 0, 0]
+
+    create = "topics", "create", "orders", "--replication-factor", "3", "-b", f"127.0.0.1:{first_port}"
+    until(lambda: work(*create)[2] == 0, SECONDS, "a topic with a replica on each node", SLOW_STEP_S)
+
+
+def test_sigquit_prints_the_threads_and_the_server_continues(work: Work) -> None:
+    work.format()
+    out, _, _ = work("server-start", "-daemon", "server.properties")
+    os.kill(int(re.search(r"process (\d+)", out)[1]), signal.SIGQUIT)
+    log = work.folder / "state" / "kcli-kafka" / "servers" / "node-5.log"
+    until(lambda: "(most recent call first)" in log.read_text(), SECONDS, "the stacks of the threads")
+    assert answers("127.0.0.1", work.port)
 
 
 def test_starting_a_daemon_twice_fails(work: Work) -> None:
