@@ -12,12 +12,12 @@ from kcli_protocol import api as wire
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.by_hand import ALL
 from kcli_server.interception import random_faults
-from kcli_server.interception.rules import MAX_WAIT_MS, Effect, Rule
-from kcli_server.interception.selector import CLIENT_APIS, Selector, is_reserved
+from kcli_server.interception.rules import MAX_WAIT_MS, Effect, Rule, registry_status
+from kcli_server.interception.selector import CLIENT_APIS, REGISTRY, Selector, is_reserved
 from kcli_server.interception.subjects import KINDS, subject_kinds
 from kcli_server.interception.true_errors import TRUE_ERRORS, StateChange
 
-REQUEST_NAMES = tuple(CLIENT_APIS)
+REQUEST_NAMES = (*CLIENT_APIS, REGISTRY)
 MAX_WAIT_S = MAX_WAIT_MS // 1000
 # The nodes count these with one byte each.
 MAX_COUNT = 1_000_000
@@ -54,9 +54,20 @@ def checked_selector(selector: Selector, brokers: Collection[int]) -> Selector:
             "affect.",
             "Use a different client id.",
         )
-    for request in selector.requests:
-        _check_kinds(request, selector)
+    _check_selectable(selector)
     return selector
+
+
+def _check_selectable(selector: Selector) -> None:
+    """Check that the selected requests have the values by which they are selected."""
+    if REGISTRY not in selector.requests:
+        for request in selector.requests:
+            _check_kinds(request, selector)
+    elif not selector.is_for_registry:
+        raise Failure(f"{REGISTRY} cannot be combined with Kafka requests.", "Add a separate fault for each.")
+    elif selector.subject or selector.client_id is not None:
+        kind = next(iter(selector.subject), "client_id")
+        raise Failure(f"{REGISTRY} requests have no {_words(kind)}.", "Select them by node, or select all.")
 
 
 def _check_kinds(request: str, selector: Selector) -> None:
@@ -71,14 +82,14 @@ def _check_kinds(request: str, selector: Selector) -> None:
 
 def request_name(typed: str) -> str:
     """Kafka's name of a request. Case, "-", "_" and the ending "Request" do not matter. Raises Failure."""
-    names = {_plain(name): name for _, name, *_ in ALL.values()}
+    names = {_plain(name): name for _, name, *_ in ALL.values()} | {_plain(REGISTRY): REGISTRY}
     name = names.get(_plain(typed).removesuffix("request"))
     if name is None:
         advice = (
             spelling.did_you_mean(str(typed), REQUEST_NAMES) or "To list all request names: kcli cluster api-versions"
         )
         raise Failure(f"Unknown request '{typed}'.", advice)
-    if name not in CLIENT_APIS:
+    if name not in REQUEST_NAMES:
         raise Failure(
             f"{name} requests are only sent between nodes, and faults never affect those.",
             "To simulate a network partition, see: kcli cluster partition --help",
@@ -106,6 +117,17 @@ def error_name(typed: str | int) -> str:
         )
         raise Failure(f"Unknown error '{typed}'.", advice)
     return name
+
+
+def registry_error(typed: str | int) -> str:
+    """Return the digits of a schema registry error. Raises Failure."""
+    digits = str(typed).strip()
+    if registry_status(digits) is None:
+        raise Failure(
+            f"Unknown schema registry error '{typed}'.",
+            "Use an HTTP error status, such as 503, or an error code of the registry, such as 40403.",
+        )
+    return digits
 
 
 def wait_ms(name: str, seconds: float | None) -> int:
@@ -147,6 +169,8 @@ def plan_rule(
             raise Failure("A seed requires a probability or random faults.")
     if random:
         _check_random(selector, effect, is_counted=times is not None or skip > 0)
+    elif selector.is_for_registry:
+        _check_registry_effect(effect)
     else:
         _check_effect(selector.requests, effect)
         if effect.for_real:
@@ -193,6 +217,15 @@ def _check_effect(requests: Iterable[str], effect: Effect) -> None:
                 f"The response to {request} has no throttle time.",
                 "Use a delay instead, which works for every request.",
             )
+
+
+def _check_registry_effect(effect: Effect) -> None:
+    if not effect.applies_to_registry:
+        raise Failure(
+            f"This effect does not apply to {REGISTRY} requests: {effect}.",
+            "Use an error, a delay, a closed connection or a lost response.",
+        )
+    _check_effect((), effect)
 
 
 def _check_true_error(effect: Effect, broker_count: int | None) -> None:

@@ -45,7 +45,8 @@ class Selection(TypedDict, total=False):
 class FaultOptions(Selection, total=False):
     """The selectors, effect and limits of a fault.
 
-    error             return this error (a name or a code); the request is only processed with `after_work`
+    error             return this error (a name or a code); the request is only processed with `after_work`.
+                      For the request "SchemaRegistry": an HTTP status, or an error code of the registry
     for_real          also cause the error's condition: remove the member, fence the producer, move the leader
     hold              suspend the request until `release`, then process it, even if its client has disconnected
     corrupt           flip a bit in the first batch of a Fetch response
@@ -90,13 +91,22 @@ def _brokers(cluster: LocalCluster) -> list[int]:
     return [folder.node for folder in cluster.folders() if read_node(folder).port is not None]
 
 
+def _has_registry(cluster: LocalCluster) -> bool:
+    return any(read_node(folder).registry_port for folder in cluster.folders())
+
+
 def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: FaultOptions) -> Rule:
     """The rule that a user has described, without an id. Raises as `make_selector`."""
     selector = make_selector(cluster, request, options, FaultOptions)
+    # The other brokers of a container's cluster run in other containers, and its registry is not recorded here.
+    is_container = cluster.path == container_node.CONTROL_DIRECTORY
+    if selector.is_for_registry and not is_container and not _has_registry(cluster):
+        raise Failure("The cluster has no schema registry.", "Start it with --schema-registry or schema_registry=True.")
     error = options.get("error")
+    parse_error = fault_plan.registry_error if selector.is_for_registry else fault_plan.error_name
     flags: dict[str, Any] = {name: bool(options.get(name)) for name in EFFECT_FLAGS}
     effect = Effect(
-        error=None if error is None else fault_plan.error_name(error),
+        error=None if error is None else parse_error(error),
         delay_ms=fault_plan.wait_ms("delay", options.get("delay")),
         throttle_ms=fault_plan.wait_ms("throttle time", options.get("throttle")),
         **flags,
@@ -110,8 +120,7 @@ def make_rule(cluster: LocalCluster, request: str | Sequence[str], options: Faul
         probability=options.get("probability"),
         seed=options.get("seed"),
         any_seed=secrets.randbelow(SEEDS),
-        # Other brokers of a container's cluster run in other containers.
-        broker_count=None if cluster.path == container_node.CONTROL_DIRECTORY else len(_brokers(cluster)),
+        broker_count=None if is_container else len(_brokers(cluster)),
     )
 
 

@@ -48,6 +48,8 @@ class Recording(Sequence[RecordedRequest]):
     ) -> None:
         """Returns when all running nodes record. Raises Failure."""
         selector = make_selector(cluster, request, selection, Selection)
+        if selector.is_for_registry:
+            raise Failure("Schema registry requests cannot be recorded.", "The nodes log those that trigger a fault.")
         self._cluster = cluster
         self._requests: list[RecordedRequest] = []
         # For each node, the number of a segment, and the position in it up to which it has been read.

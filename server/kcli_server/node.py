@@ -48,7 +48,7 @@ from kcli_server.ports import Clock, Disk, Network, Rng, Tls, Workers
 from kcli_server.quorum import metadata_log_loader
 
 if TYPE_CHECKING:
-    from kcli_server.net.http_server import HttpServer
+    from kcli_server.net.http_server import HttpHandler, HttpServer
     from kcli_server.schema_registry.service import SchemaRegistry
 
 logger = logging.getLogger(__name__)
@@ -97,6 +97,7 @@ class Node:
         self._network = network
         self.metrics: HttpServer | None = None
         self.schema_registry: SchemaRegistry | None = None
+        self._intercept_registry: Callable[[HttpHandler], HttpHandler] = lambda handler: handler
         try:
             listener_security = ListenerSecurity(config, network)
         except SecurityError as unusable:
@@ -148,6 +149,10 @@ class Node:
     def intercept_clients(self, intercept: Callable[[Service], Service]) -> None:
         """Let a function replace the service of each new connection to the broker's listeners."""
         self._listeners.intercept = intercept
+
+    def intercept_registry(self, intercept: "Callable[[HttpHandler], HttpHandler]") -> None:
+        """Let a function replace the request handler of the schema registry. Call this before `start`."""
+        self._intercept_registry = intercept
 
     # Starting
 
@@ -224,6 +229,7 @@ class Node:
             self.schema_registry = registry = SchemaRegistry(self.broker, lambda: self._ready)
         except SecurityError as unusable:
             raise CannotStart("\n".join(filter(None, (unusable.message, unusable.advice)))) from unusable
+        registry.server.answer = self._intercept_registry(registry.server.answer)
         url = await self._listen("schema.registry.listener", registry.server, registry.access.tls)
         logger.info("the schema registry is at %s", url)
 

@@ -24,6 +24,7 @@ EXAMPLES = """
     kcli cluster fault --request Heartbeat --error UNKNOWN_MEMBER_ID --for-real --times 1
     kcli cluster fault --request EndTxn --hold --times 1; kcli cluster wait --fault 1; kcli cluster fault --release
     kcli cluster fault --request Fetch --topic orders --corrupt --times 1
+    kcli cluster fault --request SchemaRegistry --error 503 --times 2
     kcli cluster fault --random --seed 7
     kcli cluster fault --list
     kcli cluster fault --clear
@@ -85,6 +86,7 @@ def fault(path: str | None, listing: bool, release: bool, clear: bool, ids: Sequ
 
     A fault is active on all nodes when the command returns, and persists across restarts until --clear. In a request
     for several partitions or groups, only the selected ones get the error. Inter-broker requests are never affected.
+    Only --request SchemaRegistry affects the schema registry; its --error is an HTTP status or a registry error code.
 
     --random gives 10% of producer and consumer requests a retriable error, a delay or a lost response, and moves
     leaders and coordinators every few seconds. The nodes log each injected fault.

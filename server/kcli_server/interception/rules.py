@@ -1,8 +1,10 @@
 """A fault rule: which requests it selects, when it fires, and what it does to them. The file of a cluster's rules."""
 
 import json
+import re
 from collections.abc import Collection, Mapping
 from hashlib import blake2b
+from http import HTTPStatus
 from typing import Any, NamedTuple, TypeVar
 
 from kcli_protocol.errors import ErrorCode
@@ -18,7 +20,7 @@ T = TypeVar("T", "Effect", "Rule", Selector, "RulesFile")
 class Effect(NamedTuple):
     """What happens to a request.
 
-    error             the name of an error code, which the client gets
+    error             the name of an error code, which the client gets; for the schema registry, its number
     after_work        the request is carried out in spite of the error
     close_connection  the connection is closed, and nothing is done
     lose_response     the request is carried out, and then the connection is closed
@@ -48,6 +50,10 @@ class Effect(NamedTuple):
     @property
     def alters_response(self) -> bool:
         return self.corrupt or self.truncate or self.stale
+
+    @property
+    def applies_to_registry(self) -> bool:
+        return not (self.throttle_ms or self.for_real or self.hold or self.alters_response)
 
     @property
     def possible_requests(self) -> Collection[str]:
@@ -123,11 +129,22 @@ class RulesFile(NamedTuple):
         return json.dumps(self._asdict() | {"rules": rules}, indent=2) + "\n"
 
 
+def registry_status(error: str) -> int | None:
+    """Return the HTTP status of a schema registry error, such as "503" or "40403"; None if it is not such an error."""
+    match = re.fullmatch(r"([45][0-9]{2})([0-9]{2})?", error)
+    return int(match[1]) if match and int(match[1]) in list(HTTPStatus) else None
+
+
 def _parse_rule(data: Mapping[str, Any]) -> Rule:
     selector = _checked(Selector.from_json(data["selector"]))
     effect = _checked(Effect(**data["effect"]))
     rule = _checked(Rule(**{**data, "selector": selector, "effect": effect}))
-    if not {*effect.possible_requests} >= {*selector.requests} or effect.error not in (None, *ErrorCode.__members__):
+    if selector.is_for_registry:
+        is_possible = effect.applies_to_registry and (effect.error is None or registry_status(effect.error) is not None)
+    else:
+        is_known_error = effect.error in (None, *ErrorCode.__members__)
+        is_possible = is_known_error and {*effect.possible_requests} >= {*selector.requests}
+    if not is_possible:
         raise ValueError(f"rule {rule.id} has an impossible request or error")
     if max(effect.delay_ms, effect.throttle_ms) > MAX_WAIT_MS or not 0 < rule.probability <= 1:
         raise ValueError(f"rule {rule.id} has a number that is out of range")

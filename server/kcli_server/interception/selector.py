@@ -35,6 +35,8 @@ NODE_APIS = frozenset(
 )
 # The key of each API that clients use, by Kafka's name of it.
 CLIENT_APIS: Mapping[str, int] = {name: key for key, (_, name, *_) in ALL.items() if key not in NODE_APIS}
+# The request name that stands for all HTTP requests of the schema registry.
+REGISTRY = "SchemaRegistry"
 LOG_IN_APIS = CLIENT_APIS["SaslHandshake"], CLIENT_APIS["SaslAuthenticate"]
 # A follower has this client id in Apache Kafka, too.
 FOLLOWER_CLIENT_ID = re.compile(r"broker-\d+-fetcher-\d+")
@@ -60,7 +62,7 @@ def is_exempt(api_key: int, client_id: str | None, software_name: str) -> bool:
 class Selector(NamedTuple):
     """A request is selected if it has all values that are given here.
 
-    requests  names of CLIENT_APIS; empty: all of them
+    requests  names of CLIENT_APIS, or only REGISTRY; empty: all of CLIENT_APIS
     node      the node that receives the request
     """
 
@@ -80,6 +82,10 @@ class Selector(NamedTuple):
     def subject(self) -> Subject:
         """The values that a subject of the request must have."""
         return {kind: getattr(self, kind) for kind in KINDS if getattr(self, kind) is not None}
+
+    @property
+    def is_for_registry(self) -> bool:
+        return self.requests == (REGISTRY,)
 
     def selects_api(self, api_key: int) -> bool:
         return ALL[api_key][1] in (self.requests or CLIENT_APIS)

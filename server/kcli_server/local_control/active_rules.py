@@ -8,7 +8,7 @@ import asyncio
 import os
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 from kcli_server.interception import random_faults
 from kcli_server.interception.rules import Effect, Rule, RulesFile, draw
@@ -63,6 +63,12 @@ class ActiveRule:
         """Count that the rule has fired, where `kcli cluster` reads it. Raises OSError."""
         self.fired_here += 1
         os.pwrite(self._fired_file, FIRED_COUNT.pack(self.fired_here), self._position)
+
+    async def delay(self, delay_ms: int) -> None:
+        """Wait for this long, or until the rule is removed."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(delay_ms / 1000):
+                await self.removed.wait()
 
     def close(self) -> None:
         self.removed.set()

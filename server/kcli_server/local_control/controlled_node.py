@@ -55,6 +55,7 @@ class ControlledNode:
         cluster = os.path.dirname(self._folder)
         self._interceptor = Interceptor(cluster, node.broker, _earlier_release(cluster))
         node.intercept_clients(self._interceptor.intercept)
+        node.intercept_registry(self._interceptor.intercept_registry)
         loop = asyncio.get_running_loop()
         loop.add_signal_handler(signal.SIGURG, self._channel.receive)
         # A paused node gets no commands, so it has to find out what has changed meanwhile.

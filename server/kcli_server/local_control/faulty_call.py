@@ -8,7 +8,6 @@ response, delay it.
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Collection
-from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -232,9 +231,7 @@ class FaultyCall:
         if self._close_reason is None:
             pieces = self._response(pieces)
         for active, delay_ms in self._delays:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(delay_ms / 1000):
-                    await active.removed.wait()
+            await active.delay(delay_ms)
         if self._close_reason is not None:
             if earlier:
                 await asyncio.wait(earlier)

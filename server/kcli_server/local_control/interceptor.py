@@ -9,7 +9,7 @@ import logging
 import os
 from collections.abc import Awaitable
 from functools import partial
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.codec import Malformed
@@ -28,6 +28,9 @@ from kcli_server.local_control.leader_changes import LeaderChanges
 from kcli_server.local_control.recordings import Recording, Recordings, record
 from kcli_server.model.cluster_folder import FAULTS, RECORDINGS
 from kcli_server.net.service import AfterWrite, Answer, Bytes, Disconnect, ServedFrames, Service, Settled
+
+if TYPE_CHECKING:
+    from kcli_server.net.http_server import HttpHandler
 
 log = logging.getLogger(__name__)
 
@@ -57,6 +60,12 @@ class Interceptor:
             return service
         serve = service if self._release is None else EarlierRelease(self.broker, service, self._release)
         return InterceptedService(self, service, serve)
+
+    def intercept_registry(self, handler: "HttpHandler") -> "HttpHandler":
+        """Return the handler that the schema registry uses instead of this one."""
+        from kcli_server.local_control.registry_faults import serve_with_faults  # most nodes never import HTTP
+
+        return lambda request: serve_with_faults(self.rules, handler, request)
 
     def reload(self) -> None:
         """Read the rules and recordings again. Raises OSError, and ValueError if a file is damaged."""

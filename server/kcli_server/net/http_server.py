@@ -13,6 +13,7 @@ from typing import NamedTuple, cast
 
 import h11
 
+from kcli_server.net.service import Disconnect
 from kcli_server.ports import Listening, Network, Tls
 
 log = logging.getLogger(__name__)
@@ -45,12 +46,13 @@ class HttpResponse(NamedTuple):
     headers: Sequence[tuple[str, str]] = ()
 
 
-class HttpServer:
-    """Serves each request with `answer`, which is cancelled if the client disconnects."""
+HttpHandler = Callable[[HttpRequest], Awaitable[HttpResponse]]
 
-    def __init__(
-        self, answer: Callable[[HttpRequest], Awaitable[HttpResponse]], *, max_connections: int, max_body_bytes: int
-    ) -> None:
+
+class HttpServer:
+    """Serves each request with `answer`, which is cancelled if the client disconnects, and may raise Disconnect."""
+
+    def __init__(self, answer: HttpHandler, *, max_connections: int, max_body_bytes: int) -> None:
         self.answer, self.max_connections, self.max_body_bytes = answer, max_connections, max_body_bytes
         self._listening: Listening | None = None
         self.connections: dict[HttpConnection, None] = {}  # those that are idle longest are first
@@ -201,7 +203,8 @@ class HttpConnection(asyncio.Protocol):
         if task.cancelled() or self._transport is None:
             return
         if (error := task.exception()) is not None:
-            log.error("the page %s failed", self._request.target.decode("ascii", "replace"), exc_info=error)
+            if not isinstance(error, Disconnect):
+                log.error("the page %s failed", self._request.target.decode("ascii", "replace"), exc_info=error)
             self.close()
         elif self._http.our_state is h11.MUST_CLOSE:
             self._transport.close()

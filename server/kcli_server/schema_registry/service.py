@@ -67,12 +67,12 @@ class SchemaRegistry:
     async def _answer(self, request: HttpRequest) -> HttpResponse:
         try:
             value = await self._serve(request)
-            return HttpResponse(204, REGISTRY_JSON, [], []) if value is None else _response(request, 200, value)
+            return HttpResponse(204, REGISTRY_JSON, [], []) if value is None else json_response(request, 200, value)
         except RegistryError as error:
-            return _response(request, error.code.status, {"error_code": error.code, "message": error.message})
+            return json_response(request, error.code.status, {"error_code": error.code, "message": error.message})
         except Exception:
             logger.exception("%s %s failed", request.method, request.target)
-            return _response(request, 500, {"error_code": 500, "message": "Internal Server Error"})
+            return json_response(request, 500, {"error_code": 500, "message": "Internal Server Error"})
 
     async def _serve(self, request: HttpRequest) -> object:
         """Check the sender and the form of a request, and carry it out. Raises RegistryError."""
@@ -177,7 +177,7 @@ def _is_from_other_page(request: HttpRequest) -> bool:
     return "content-type" not in request.headers and "origin" in request.headers
 
 
-def _response(request: HttpRequest, status: int, value: object) -> HttpResponse:
+def json_response(request: HttpRequest, status: int, value: object) -> HttpResponse:
     content = value if isinstance(value, bytes) else orjson.dumps(value)
     accepted = request.headers.get("accept", "")
     kind = next((kind for kind in CONTENT_TYPES[:3] if kind in accepted), REGISTRY_JSON)

@@ -88,6 +88,10 @@ def test_each_error_can_be_given_by_its_name_in_librdkafka() -> None:
             "processing the request would fail",
         ),
         ("CreateTopics", {"random": True}, "There are no random faults for CreateTopics requests."),
+        ("SchemaRegistry", {"delay": 1}, "The cluster has no schema registry."),
+        ("SchemaRegistry", {"delay": 1, "topic": "orders"}, "SchemaRegistry requests have no topic."),
+        ("SchemaRegistry", {"delay": 1, "client_id": "shop"}, "SchemaRegistry requests have no client id."),
+        (["Produce", "schema-registry"], {"delay": 1}, "SchemaRegistry cannot be combined with Kafka requests."),
     ],
 )
 def test_a_rule_that_cannot_work_is_refused(cluster, request_name, options, lines) -> None:
