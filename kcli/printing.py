@@ -7,6 +7,7 @@ unchanged. On a terminal their control characters are escaped, so that a name ca
 import os
 import re
 import sys
+import threading
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 
@@ -20,6 +21,8 @@ CLEAR_LINE = "\r\x1b[K"
 
 _wraps_messages = True
 _is_progress_shown = False
+# Another thread shows what the command waits for.
+_progress_lock = threading.RLock()
 
 
 def print_result(text: str, *, nl: bool = True, text_only: bool = False, alarms: Sequence[str] = ()) -> None:
@@ -52,8 +55,9 @@ def print_message(text: str, *, nl: bool = True, on_stdout: bool = False, requir
     # Results that cannot be written stay in the buffer, and the command fails when it flushes them again.
     with suppress(OSError):
         sys.stdout.flush()
-    clear_progress()
-    _write_stderr(format_message(text) + ("\n" if nl else ""), required=required)
+    with _progress_lock:
+        clear_progress()
+        _write_stderr(format_message(text) + ("\n" if nl else ""), required=required)
 
 
 def format_message(text: str) -> str:
@@ -83,17 +87,28 @@ def message_wrapping(is_enabled: bool) -> Iterator[None]:
 
 
 def show_progress(line: str) -> None:
-    """Replace the progress line of the terminal. `kcli.command_line.progress` decides when."""
+    """Replace the progress line of the terminal. `kcli.command_line.progress` and `kcli.waits` decide when."""
     global _is_progress_shown
-    _is_progress_shown = True
-    _write_stderr(CLEAR_LINE + _escape_line(line))
+    with _progress_lock:
+        _is_progress_shown = True
+        _write_stderr(CLEAR_LINE + _escape_line(line[: line_width()]))
+
+
+def line_width() -> int:
+    """How long a line on standard error may be so that the next one can replace it."""
+    try:
+        columns = os.get_terminal_size(sys.stderr.fileno()).columns
+    except (OSError, ValueError):
+        columns = 0
+    return (columns or USUAL_COLUMNS) - 1
 
 
 def clear_progress() -> None:
     global _is_progress_shown
-    if _is_progress_shown and sys.stderr.isatty():
-        _write_stderr(CLEAR_LINE)
-    _is_progress_shown = False
+    with _progress_lock:
+        if _is_progress_shown and sys.stderr.isatty():
+            _write_stderr(CLEAR_LINE)
+        _is_progress_shown = False
 
 
 def is_text_output() -> bool:

@@ -20,6 +20,7 @@ from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import Failure, Refused, few_of
 from kcli.printing import print_message
+from kcli.waits import Wait
 
 # How long reads wait for the new values: a broker may lag, and a request without a response may still be on its way.
 READ_BACK_S = 3.0
@@ -175,7 +176,12 @@ class Delivery(Generic[Key, Value]):
         resources = self._resources
         pending = [key for key in self._new if self._is_awaited(key)]
         # An acknowledged change is done, even if the cluster cannot be read; an unknown one stays unknown.
-        with suppress(Failure), request_trace.optional_requests(), resources.within(READ_BACK_TIMEOUT_MS):
+        with (
+            suppress(Failure),
+            request_trace.optional_requests(),
+            resources.within(READ_BACK_TIMEOUT_MS),
+            Wait("the change to take effect"),
+        ):
             for pause_s in pauses(READ_BACK_S):
                 if not pending:
                     return

@@ -14,6 +14,7 @@ from kcli.cluster.node_commands import TIMEOUT_S, check_channels, send_command
 from kcli.cluster.node_folder import PAUSED
 from kcli.cluster.security_settings import MECHANISM, NODE
 from kcli.errors import Failure
+from kcli.waits import Wait
 from kcli_security import scram
 from kcli_server.model.cluster_folder import FINISH_RESET, RESET_METADATA
 
@@ -50,13 +51,14 @@ def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
     folders, deadline = cluster.folders(), time.monotonic() + timeout_s
     kept_users = [NODE] if local.read_node(folders[0]).login else []
     arguments = {"kept_users": kept_users, "credentials": [*_first_credentials(cluster)]}
-    while not any(send_command(folders, RESET_METADATA, arguments, timeout_s=timeout_s).values()):
-        if time.monotonic() >= deadline:
-            raise Failure(
-                f"The cluster has no active controller after {timeout_s:g} s, so it has not been reset.",
-                f"See: kcli cluster status{local.dir_option(cluster)}",
-            )
-        time.sleep(POLL_S)
+    with Wait("an active controller"):
+        while not any(send_command(folders, RESET_METADATA, arguments, timeout_s=timeout_s).values()):
+            if time.monotonic() >= deadline:
+                raise Failure(
+                    f"The cluster has no active controller after {timeout_s:g} s, so it has not been reset.",
+                    f"See: kcli cluster status{local.dir_option(cluster)}",
+                )
+            time.sleep(POLL_S)
 
 
 def _first_credentials(cluster: LocalCluster) -> Iterator[dict[str, str]]:

@@ -1,7 +1,7 @@
 """Notices on standard error, while records are written to standard output."""
 
 from kcli.client.pipeline.nonblocking_output import NonblockingOutput
-from kcli.printing import format_message
+from kcli.printing import clear_progress, format_message
 
 STDERR = 2
 
@@ -14,6 +14,7 @@ class PendingNotices:
         self._pending = b""
 
     def warn(self, text: str) -> None:
+        clear_progress()
         self._pending += f"{format_message(text)}\n".encode()
         self.write_pending(0)
 

@@ -1,12 +1,11 @@
-"""The one line on a terminal that shows how far a command is, or what it waits for."""
+"""The one line on a terminal that shows how far a command is. For waits without progress, see `kcli.waits`."""
 
-import os
 import sys
 import time
 from collections.abc import Callable
 from typing import Self
 
-from kcli.printing import USUAL_COLUMNS, clear_progress, show_progress
+from kcli.printing import clear_progress, show_progress
 
 INTERVAL_S = 0.2
 
@@ -38,7 +37,7 @@ class ProgressLine:
         """Replace the line by as much of this text as fits."""
         if self.is_terminal:
             self._due_s = self._clock() + INTERVAL_S
-            show_progress(text[: line_width()])
+            show_progress(text)
 
     def describe(self, text: str) -> None:
         """Set what the command waits for. The next `tick` shows it."""
@@ -53,12 +52,3 @@ class ProgressLine:
 
     def clear(self) -> None:
         clear_progress()
-
-
-def line_width() -> int:
-    """How long a line on standard error may be so that the next one can replace it."""
-    try:
-        columns = os.get_terminal_size(sys.stderr.fileno()).columns
-    except (OSError, ValueError):
-        columns = 0
-    return (columns or USUAL_COLUMNS) - 1

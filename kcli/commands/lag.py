@@ -29,6 +29,7 @@ from kcli.groups.render import stuck as stuck_render
 from kcli.printing import print_message, print_result, terminal_columns
 from kcli.report import Report
 from kcli.topics.plan.selection import topic_matcher
+from kcli.waits import Wait
 
 EXAMPLES = """
     kcli lag
@@ -110,8 +111,9 @@ def command(
     history: deque[plan.OffsetSnapshot] = deque()
     if interval:
         history.append(group_lag.poll(admin, group, topic_matches).offsets)
+        with Wait(f"{interval:g} s to pass, to measure the throughput"):
+            time.sleep(interval)
     for number in itertools.count(1):
-        time.sleep(interval)
         polled = group_lag.poll(admin, group, topic_matches)
         lags = group_lag.lags(admin, polled, history[0] if history else None)
         if topic is not None:
@@ -133,6 +135,7 @@ def command(
             return report
         _print_table(report)
         _remember(history, polled.offsets)
+        time.sleep(interval)
     raise AssertionError("the count does not end")
 
 

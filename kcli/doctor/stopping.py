@@ -20,6 +20,7 @@ from kcli.doctor.snapshot import TIMEOUTS, take_snapshot
 from kcli.errors import Failure, Refused, Unreachable, few_of
 from kcli.printing import print_message
 from kcli.text import spelling
+from kcli.waits import Wait
 
 POLL_S = 1.0
 QUORUM_POLL_S = 0.1
@@ -102,7 +103,7 @@ def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collectio
     connection = connection._replace(
         bootstrap=snapshot.reachable_addresses, settings={**TIMEOUTS, **connection.settings}
     )
-    with options.admin_factory()(connection) as admin:
+    with options.admin_factory()(connection) as admin, Wait("all voters to fetch from the quorum's leader"):
         while (silent := silent_voters(quorums) - unwatched) and time.monotonic() < deadline:
             time.sleep(QUORUM_POLL_S)
             try:

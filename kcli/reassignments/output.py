@@ -5,9 +5,9 @@ from collections.abc import Callable
 from typing import ParamSpec, TypeVar
 
 from kcli.client.model.moves import PlanProgress
-from kcli.command_line.progress import ProgressLine, line_width
+from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, Refused, exception_class
-from kcli.printing import is_text_output, print_message
+from kcli.printing import is_text_output, line_width, print_message
 from kcli.reassignments import render_batches
 
 Parameters = ParamSpec("Parameters")

@@ -1,7 +1,10 @@
 """kcli console-consumer as a member of groups: partitions are shared, taken over, read on from what was printed."""
 
 import json
+import re
 import signal
+import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import closing
 
@@ -67,6 +70,66 @@ def test_from_beginning_says_that_the_group_has_committed_offsets(node: Node) ->
         ],
         0,
     )
+
+
+def drain(node: Node, topic: str, protocol: str = "default") -> tuple[list[bytes], str, int]:
+    line = f"consume {topic} -g g-{topic} -e -b {node.bootstrap} {PROTOCOLS[protocol]}"
+    with RunningKcli(*line.split()) as consumer:
+        result = consumer.wait(WAIT_S)
+    return sorted(result.stdout.splitlines()), result.stderr.decode(), result.returncode
+
+
+@pytest.mark.parametrize("protocol", ["range", "cooperative-sticky", "consumer"])
+def test_a_member_with_an_end_reads_the_backlog_commits_and_exits(node: Node, protocol: str) -> None:
+    topic = create_topic(node.bootstrap, partitions=3)
+    for partition in range(2):
+        produce(node.bootstrap, topic, VALUES, partition=partition)
+    assert drain(node, topic, protocol) == (sorted(2 * VALUES), "Processed a total of 200 messages\n", 0)
+    assert drain(node, topic, protocol) == ([], "Processed a total of 0 messages\n", 0)
+    produce(node.bootstrap, topic, [b"new"], partition=1)
+    assert drain(node, topic, protocol) == ([b"new"], "Processed a total of 1 messages\n", 0)
+
+
+def test_a_member_with_an_end_names_the_partitions_that_another_member_has(node: Node) -> None:
+    topic = create_topic(node.bootstrap, partitions=2)
+    produce(node.bootstrap, topic, [b"first"], partition=0)
+    with Consumer(node, topic) as other_member:
+        until(lambda: other_member.values, WAIT_S, "the record")
+        values, messages, code = drain(node, topic)
+        other_member.stop()
+    assert (values, code) == ([], 0)
+    assert re.match(rf"The backlog of {topic}-[01] is left to other members of the group g-{topic}.\n", messages)
+
+
+def test_a_member_with_an_end_does_not_wait_for_a_missing_topic(node: Node) -> None:
+    assert drain(node, "zzz") == ([], "Topic zzz does not exist\nProcessed a total of 0 messages\n", 1)
+
+
+def test_records_that_arrive_during_a_run_with_an_end_are_left_for_the_next_run(node: Node) -> None:
+    topic = create_topic(node.bootstrap, partitions=1)
+    backlog = [b"%04d" % number * 250 for number in range(500)]  # more than a pipe holds
+    produce(node.bootstrap, topic, backlog)
+    line = f"consume {topic} -g g-{topic} -e -b {node.bootstrap} -X max.partition.fetch.bytes=50000"
+    with subprocess.Popen([sys.executable, "-m", "kcli", *line.split()], stdout=subprocess.PIPE) as consumer:
+        first = consumer.stdout.readline()
+        produce(node.bootstrap, topic, [b"late"])
+        assert (first + consumer.stdout.read()).splitlines() == backlog
+    assert drain(node, topic)[0] == [b"late"]
+
+
+def test_a_member_whose_output_is_closed_says_how_many_records_it_commits(node: Node) -> None:
+    topic = create_topic(node.bootstrap, partitions=1)
+    produce(node.bootstrap, topic, VALUES)
+    line = f"consume {topic} -g g-{topic} --from-beginning -b {node.bootstrap}"
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-m", "kcli", *line.split()], text=True, **pipes) as consumer:
+        assert [consumer.stdout.readline() for _ in VALUES][-1] == "99\n"
+        consumer.stdout.close()
+        assert consumer.stderr.read().splitlines()[1:] == [
+            f"The output was closed. The group g-{topic} moves past 100 records, "
+            "including any that were still in the pipe.",
+            "To consume exactly N records, use --max N.",
+        ]
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])

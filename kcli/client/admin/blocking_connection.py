@@ -15,6 +15,7 @@ from kcli.client.connection import Address
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
 from kcli.errors import Refused, Setup, Unreachable
+from kcli.waits import Wait
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.buffers import Buffer
@@ -135,7 +136,8 @@ class BlockingConnection:
             bodies = [api_codec.encode(version, request) for request in requests]
         except (struct.error, ValueError) as error:
             raise Refused(ErrorCode.INVALID_REQUEST, f"The values do not fit into a request {name}: {error}") from error
-        responses = self._exchange(api_codec.key, version, bodies, timeout_s, name)
+        with Wait(f"the response of {self.named} to {name}"):
+            responses = self._exchange(api_codec.key, version, bodies, timeout_s, name)
         if request_trace.tracer and not request_trace.is_optional:
             for body, response in zip(bodies, responses, strict=True):
                 request_trace.tracer.on_response(api_codec.key, version, [body], response)

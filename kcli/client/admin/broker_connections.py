@@ -37,6 +37,7 @@ from kcli.client.model import Cluster, Topic
 from kcli.client.transport import cluster_check, parallel, request_kinds
 from kcli.errors import NO_BROKER, Failure, HungUp, Setup, Unreachable
 from kcli.printing import print_message
+from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
 DEFAULT_REQUEST_TIMEOUT_MS = 30_000
@@ -247,18 +248,21 @@ class BrokerConnections:
         """Open the first connection, if the command waits for it. Raises Unreachable."""
         wait = self._connection.wait
         if wait and not wait.is_over:
-            wait.until_connected(
-                lambda limit_s: self._connection_to(ANY, self.clock() + min(limit_s, self.call_ms / 1000))
-            )
+            with Wait(f"a connection to {self._connection.named}"):
+                wait.until_connected(
+                    lambda limit_s: self._connection_to(ANY, self.clock() + min(limit_s, self.call_ms / 1000))
+                )
 
     def _connection_to(self, broker: int, deadline: float) -> BlockingConnection:
         connection = self._connections.get(broker)
         if connection is None or not connection.is_usable():
             if connection:
                 self._connections.pop(broker).close()
-            connection = self._connections[broker] = (
-                self._open_to_any(deadline) if broker == ANY else self._open_to_broker(broker, deadline)
-            )
+            peer = self._connection.named if broker == ANY else f"broker {broker}"
+            with Wait(f"a connection to {peer}"):
+                connection = self._connections[broker] = (
+                    self._open_to_any(deadline) if broker == ANY else self._open_to_broker(broker, deadline)
+                )
         return connection
 
     def _close_connection(self, broker: int) -> None:

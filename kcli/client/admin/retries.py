@@ -18,6 +18,7 @@ from kcli.client.admin.broker_connections import ANY, BrokerConnections, NoSuchB
 from kcli.client.transport import parallel
 from kcli.errors import Refused, Unreachable
 from kcli.printing import print_message
+from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 
 Key = TypeVar("Key", bound=Hashable)
@@ -73,21 +74,25 @@ class RetryingRequests(BrokerConnections):
         start_s = self.clock()
         pending = list(dict.fromkeys(keys))
         pause_s = 0.0
-        while True:
-            for new_results, lost_keys in self._one_round(pending, find_brokers, send, retry_times, split):
-                results.update(new_results)
-                without_response.update(dict.fromkeys(lost_keys))
-            if find_results and not self._find_lost_results(find_results, without_response, results):
-                break
-            elapsed_s = self.clock() - start_s
-            pending = [
-                key for key in pending if elapsed_s < self._retry_time_s(key, results[key], retry_times, unreachable_s)
-            ]
-            if not pending:
-                break
-            self._report_quota(results[key] for key in pending)
-            self.ports.sleep(pause_s)
-            pause_s = min(max(2 * pause_s, SHORTEST_PAUSE_S), LONGEST_PAUSE_S)
+        with Wait("the brokers") as wait:
+            while True:
+                for new_results, lost_keys in self._one_round(pending, find_brokers, send, retry_times, split):
+                    results.update(new_results)
+                    without_response.update(dict.fromkeys(lost_keys))
+                if find_results and not self._find_lost_results(find_results, without_response, results):
+                    break
+                elapsed_s = self.clock() - start_s
+                pending = [
+                    key
+                    for key in pending
+                    if elapsed_s < self._retry_time_s(key, results[key], retry_times, unreachable_s)
+                ]
+                if not pending:
+                    break
+                self._report_quota(results[key] for key in pending)
+                wait.subject = f"the cluster: {results[pending[0]]}"
+                self.ports.sleep(pause_s)
+                pause_s = min(max(2 * pause_s, SHORTEST_PAUSE_S), LONGEST_PAUSE_S)
         return self._final_results(results, retry_times)
 
     def _report_quota(self, results: Iterable[object]) -> None:

@@ -29,6 +29,7 @@ from kcli.client.pipeline.throttling import ThrottleTime
 from kcli.client.pipeline.topology import Topology
 from kcli.client.transport import cluster_check, parallel, request_kinds, sockets
 from kcli.errors import NO_BROKER, Failure, HungUp, Unreachable, wrong_advertised_address
+from kcli.waits import Wait
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
@@ -144,9 +145,10 @@ class Network:
     def start(self) -> None:
         """Open the first connection, to any of the bootstrap servers. Blocks. Raises Unreachable, Failure."""
         wait = self._connection.wait
-        self._add_connection(
-            SEED, wait.until_connected(self._open_first) if wait and not wait.is_over else self._open_first()
-        )
+        with Wait(f"a connection to {self._connection.named}"):
+            self._add_connection(
+                SEED, wait.until_connected(self._open_first) if wait and not wait.is_over else self._open_first()
+            )
 
     def _open_first(self, limit_s: float = NEVER) -> BrokerConnection:
         deadline_ms = self.now_ms() + min(RETURN_MS, limit_s * 1000)

@@ -1,10 +1,12 @@
 """What a client knows of the cluster: the nodes, and the leader of each partition."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import NamedTuple
 from uuid import UUID
 
 from kcli.client.connection import Address
+from kcli.client.model import TopicPartition
+from kcli.errors import few_of
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
 
@@ -77,3 +79,8 @@ class Topology:
         if metadata.error_code and former and not metadata.partitions:
             leaders = dict(former_leaders)
         return TopicView(Topic(name, metadata.topic_id), metadata.error_code, metadata.is_internal, leaders)
+
+
+def leaderless_notice(partitions: Collection[TopicPartition]) -> str:
+    verb = "has" if len(partitions) == 1 else "have"
+    return f"{few_of([*map(str, sorted(partitions))])} {verb} no leader; waiting for one"

@@ -17,7 +17,7 @@ from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.pipeline.stop_signals import DeferredStop
-from kcli.client.pipeline.topology import STALE_METADATA
+from kcli.client.pipeline.topology import STALE_METADATA, leaderless_notice
 from kcli.client.producer.partition_queue import (
     ABANDONED,
     IN_THE_LOG,
@@ -41,6 +41,7 @@ QUICK_POLLS = 40  # looks for a response before sleeping: waking up takes longer
 FULL_POLL_MS = 2.0  # how often a busy producer attends to timers, metadata and new connections
 ROW_BYTES = 64  # the largest overhead of a batch in a request, without the topic's name
 EXPIRE_MS = 50.0  # the precision of the delivery time-out
+ELECTION_MS = 2_000.0  # how long a partition may have no leader before the user is told
 PARTLY_INVALID = "Failed to append record because it was part of a batch which had one more more invalid records"
 
 # The default of buffer.memory.
@@ -85,6 +86,7 @@ class Sender:
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
         self._senders_made_for = 0, 0  # the state that the senders were created for
+        self._leaderless_since_ms: dict[PartitionQueue, float] = {}  # infinite once the user has been told
         self._flushing = False
         self._wants_offsets = offsets
         self._linger_ms = float(settings.linger_ms)  # how long open batches wait at present
@@ -293,6 +295,17 @@ class Sender:
         sender = self._partition_senders.get(queue) or self._new_sender(queue)
         return sender if sender and sender.room and self._producer_ids.prepare(queue) else None
 
+    def _report_leaderless(self, queue: PartitionQueue) -> None:
+        """Tell the user once which partitions have no leader, if that lasts longer than an election."""
+        now_ms = self._network.now_ms()
+        since_ms = self._leaderless_since_ms
+        if now_ms - since_ms.setdefault(queue, now_ms) >= ELECTION_MS:
+            unreported = [other for other in since_ms if since_ms[other] < math.inf and other in self._active]
+            since_ms |= dict.fromkeys(unreported, math.inf)
+            self._network.notice(
+                leaderless_notice([TopicPartition(other.topic, other.partition) for other in unreported])
+            )
+
     def _new_sender(self, queue: PartitionQueue) -> PartitionSender | None:
         """Create the sender for a partition's leader.
 
@@ -304,7 +317,9 @@ class Sender:
         leader = network.topology.leader(queue.topic, queue.partition)
         if leader is None:
             network.refresh_metadata()
+            self._report_leaderless(queue)
             return None
+        self._leaderless_since_ms.pop(queue, None)
         connection = network.connection_to(leader.node)
         if connection is None:
             return None

@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 from kcli.client.connection import Connection
 from kcli.errors import Unreachable
+from kcli.waits import Wait
 
 RETRY_S = 0.1
 
@@ -29,11 +30,12 @@ def wait_for_names(
 ) -> None:
     """Return when the name of any bootstrap server has an address. Raises Unreachable: none has one in time."""
     deadline_s = clock() + timeout_ms / 1000
-    while not any(resolves(host) for host, _ in connection.bootstrap):
-        if clock() >= deadline_s:
-            raise Unreachable(
-                f"Failed to resolve bootstrap servers after {timeout_ms}ms. "
-                "Please check your bootstrap.servers configuration and DNS settings.",
-                f"No host name in {connection.named} resolves. Check DNS and /etc/hosts.",
-            )
-        sleep(RETRY_S)
+    with Wait(f"a host name in {connection.named} to resolve"):
+        while not any(resolves(host) for host, _ in connection.bootstrap):
+            if clock() >= deadline_s:
+                raise Unreachable(
+                    f"Failed to resolve bootstrap servers after {timeout_ms}ms. "
+                    "Please check your bootstrap.servers configuration and DNS settings.",
+                    f"No host name in {connection.named} resolves. Check DNS and /etc/hosts.",
+                )
+            sleep(RETRY_S)

@@ -44,7 +44,7 @@ from kcli_protocol.records import fast_reader
 CLIENT_ID = "console-consumer"
 EXAMPLES = """
     kcli consume orders --last 5 --follow
-    kcli consume orders -g billing
+    kcli consume orders -g billing --until latest
     kcli consume orders --grep 4711 --since -1d --until latest
     kcli consume users --key d7 --newest 1
     kcli consume orders --from-beginning --until latest --json
@@ -63,7 +63,7 @@ NUMBER_FORMATS = ("int", "long", "double")
 TEXT_FORMATS = (None, "auto", "text", "bytes", "uuid")
 # These records are held in memory until the search ends.
 MAX_NEWEST = 1_000_000
-GROUP_ADVICE = "A group consumer starts at its committed offsets, and has no end position."
+GROUP_ADVICE = "A group consumer starts at its committed offsets. To stop at the end of its backlog: --until latest"
 
 
 class ConsumerRequest(NamedTuple):
@@ -103,6 +103,11 @@ class ConsumerRequest(NamedTuple):
     def has_end(self) -> bool:
         """Whether an option chooses records up to an end. Then reading starts at the beginning by default."""
         return any(bound is not None for bound in (self.until, self.until_offset, self.last, self.newest))
+
+    @property
+    def until_time(self) -> str | None:
+        """The value of --until, unless it is the end of the log."""
+        return None if self.until is None or plan.position_word(self.until) == plan.LATEST else self.until
 
 
 def check_options(given: Given) -> None:
@@ -154,7 +159,7 @@ def _group(request: ConsumerRequest) -> str | None:
     bounds = {
         "offset": request.offset,
         "since": request.since,
-        "until": request.until,
+        "until": request.until_time,
         "last": request.last,
         "newest": request.newest,
         "from-offset": request.from_offset,
@@ -202,8 +207,8 @@ def _group(request: ConsumerRequest) -> str | None:
 @click.option(
     "--until",
     metavar="TIME",
-    help="Stop before the first record at or after this time; latest stops at the current end offsets. "
-    "Without a start option, reads from the beginning.",
+    help="Stop before the first record at or after this time; latest (or -e) stops at the current end offsets. "
+    "Without a start option, reads from the beginning, or from the offsets of --group.",
 )
 @click.option("--from-offset", type=LONG, metavar="N", help="Start at this offset or the next one, in each partition.")
 @click.option(
@@ -291,7 +296,6 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         create=flag("allow.auto.create.topics", False) and protection.current_mark() is None,
     )
     max_records, timeout_ms = shared.limits(request.max_messages, request.timeout_ms)
-    until = request.until
     until_end = request.has_end and not request.follow
     starts_at_time = (request.offset or "").startswith(plan.TIME_PREFIXES)
     formatter = formatter_options.create_formatter(
@@ -304,7 +308,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         ReadRange(
             _start(request, settings),
             until_end=until_end,
-            until_time=None if until is None or plan.position_word(until) == plan.LATEST else until,
+            until_time=request.until_time,
             until_offset=request.until_offset,
             last=request.last,
             committed=settings.committed,

@@ -2,16 +2,16 @@
 
 import select
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.topic_subscription import Subscription
 from kcli.client.pipeline.network import Network
 from kcli.command_line import options
 from kcli.commands.console_consumer.printer import STDOUT, Printer
-from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
+from kcli.commands.console_consumer.reader import LEADER_TIMEOUT_MS, RECORDS, START_TIMEOUT_MS, ReadTask, TaskReader
 from kcli.commands.console_consumer.searched_records import Coverage
 from kcli.records.ranges.leaderless import LeaderlessPartitions
 
-LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when only its end is missing
 WAITING = "Waiting for new records. For older ones: --from-beginning, or --last 5."
 
 
@@ -58,6 +58,7 @@ class DirectReader(TaskReader):
             now_ms = network.now_ms()
             if not has_started and fetcher.has_positions:
                 has_started = True
+                self._wait.end()
                 idle_since_ms = now_ms
                 if read_range.waits_for_new_records and options.is_short_form_on_terminal():
                     network.notice(WAITING)
@@ -70,7 +71,7 @@ class DirectReader(TaskReader):
                 for line in read_range.open_transactions():
                     network.notice(line)
                 return
-            chunks, _ = fetcher.poll_chunks(max(min(idle_since_ms + timeout_ms - now_ms, wait_ms), 0))
+            chunks = self._poll(min(idle_since_ms + timeout_ms - now_ms, wait_ms), has_started=has_started)
             for chunk in chunks:
                 if read_range.limit(chunk):
                     printer.print_chunk(chunk)
@@ -83,3 +84,13 @@ class DirectReader(TaskReader):
                 return
             elif self._output_poll.poll(0):
                 return
+
+    def _poll(self, wait_ms: float, *, has_started: bool) -> list[FetchedChunk]:
+        if not has_started:
+            self._wait.begin("the offsets at which to start")
+        elif self._task.until_end:
+            self._wait.begin(RECORDS)
+        chunks, _ = self._fetcher.poll_chunks(max(wait_ms, 0))
+        if chunks:
+            self._wait.end()
+        return chunks

@@ -8,12 +8,18 @@ from kcli.client.consumer.group.group_reader import GroupReader
 from kcli.client.consumer.group.group_settings import GroupSettings
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import Output
+from kcli.command_line.kafka_scripts import is_script_call
+from kcli.commands.console_consumer.backlog import Backlog
 from kcli.commands.console_consumer.group_printer import GroupPrinter
-from kcli.commands.console_consumer.reader import START_TIMEOUT_MS, ReadTask, TaskReader
+from kcli.commands.console_consumer.reader import LEADER_TIMEOUT_MS, RECORDS, START_TIMEOUT_MS, ReadTask, TaskReader
 from kcli.errors import FAILED, Failure
-from kcli.records.ranges.leaderless import LeaderlessPartitions
+from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
+from kcli.text.units import count_of
+from kcli.waits import Wait
 
 EXPLAIN_AFTER_MS = 2_000.0  # without a record
+# With --until latest, how long other members may take to hand over partitions. By default, they notice within 5 s.
+HANDOVER_TIMEOUT_MS = 10_000.0
 
 
 class MemberReader(TaskReader):
@@ -43,12 +49,16 @@ class MemberReader(TaskReader):
         fetcher = Fetcher(network, task.settings)
         self._leaderless = LeaderlessPartitions(network, fetcher, tuple)
         self.printer.member = self._member = GroupReader(
-            network, fetcher, task.selection, group, self.printer, random_bytes
+            network, fetcher, task.selection, group, self.printer, random_bytes, waits_for_topic=not task.until_end
         )
+        self._group = group.group
+        self._backlog = Backlog(self._member, fetcher) if task.until_end else None
+        self._stable_since_ms: float | None = None
 
     def _read(self) -> None:
         printer = self.printer
         member = self._member
+        backlog = self._backlog
         timeout_ms = self._task.timeout_ms
         idle_since_ms = self._now_ms()
         current_timeout_ms = max(timeout_ms, START_TIMEOUT_MS)
@@ -58,11 +68,15 @@ class MemberReader(TaskReader):
                 idle_since_ms = self._now_ms()
                 current_timeout_ms = timeout_ms
             deadline_ms = idle_since_ms + current_timeout_ms
-            has_records = member.poll(max(min(deadline_ms - self._now_ms(), self._leaderless.check()), 0))
+            has_records = self._poll(deadline_ms)
             while printer.remaining > 0 and (chunk := member.next_chunk()):
+                if backlog:
+                    backlog.limit(chunk)
                 printer.print_chunk(chunk)
             printer.write()
             self._explain_silence()
+            if backlog and self._has_read(backlog):
+                return
             if has_records:
                 idle_since_ms = self._now_ms()
             elif self._now_ms() >= deadline_ms:
@@ -74,16 +88,66 @@ class MemberReader(TaskReader):
             elif self._out.is_closed:
                 return
 
+    def _poll(self, deadline_ms: float) -> bool:
+        """Wait for records, until the deadline at most. Returns whether there are any. Raises Failure."""
+        member = self._member
+        wait_ms = min(deadline_ms - self._now_ms(), self._leaderless.check())
+        if self._backlog:
+            wait_ms = min(wait_ms, self._backlog.look_up_ends())
+        if not member.seen:
+            self._wait.begin(f"the group {self._group} to assign partitions")
+        elif self._backlog:
+            self._wait.begin(RECORDS)
+        else:
+            self._wait.end()
+        if has_records := member.poll(max(wait_ms, 0)):
+            self._wait.end()
+        return has_records
+
+    def _has_read(self, backlog: Backlog) -> bool:
+        """Whether the member's share of the backlog is written. Raises Failure: it has no share, or cannot read it."""
+        member = self._member
+        if not member.is_stable:
+            self._stable_since_ms = None
+            return False
+        if self._stable_since_ms is None:
+            self._stable_since_ms = self._now_ms()
+        stable_ms = self._now_ms() - self._stable_since_ms
+        if unread := backlog.unread():
+            if stable_ms >= LEADER_TIMEOUT_MS and unread.issubset(self._leaderless.current()):
+                self._leaderless.raise_if_unread()
+            return False
+        if not (others := sorted(member.selected_partitions() - member.assignment)):
+            return True
+        message = f"The backlog of {partition_names(others)} is left to other members of the group {self._group}."
+        if member.assignment:
+            self._network.notice(message)
+            return True
+        if stable_ms >= HANDOVER_TIMEOUT_MS:
+            raise Failure(message, "To list them:", command=("groups", "describe", "--group", self._group, "--members"))
+        return False
+
+    def _warn_of_closed_output(self) -> None:
+        """A pipe accepts more than its reader takes, as in `| head`, and all that it has accepted is committed."""
+        printer = self.printer
+        if printer.count and printer.remaining > 0 and self._out.is_closed and not is_script_call():
+            self._warn(
+                Failure(
+                    f"The output was closed. The group {self._group} moves past {count_of(printer.count, 'record')}, "
+                    "including any that were still in the pipe.",
+                    "To consume exactly N records, use --max N.",
+                )
+            )
+
     def _explain_silence(self, *, ends: bool = False) -> None:
         """Say once why --from-beginning prints no records: the group has committed offsets."""
-        if self.printer.count or not self._member.resumed or self._task.settings.reset != "earliest":
+        if self.printer.count or not self._member.resumed or not self._task.range.starts_at_beginning:
             return
         self._idle_since_ms = self._idle_since_ms or self._now_ms()
         if self._is_explained or (self._now_ms() < self._idle_since_ms + EXPLAIN_AFTER_MS and not ends):
             return
         self._is_explained = True
-        assert self._task.group
-        group = self._task.group.group
+        group = self._group
         topic = self._task.selection.topic
         scope = () if topic is None else ("--topic", topic)
         self._warn(
@@ -98,8 +162,10 @@ class MemberReader(TaskReader):
     def _close(self) -> int:
         self._explain_silence(ends=True)
         code = super()._close()
+        self._warn_of_closed_output()
         try:
-            self._member.leave()
+            with Wait(f"the coordinator of the group {self._group}"):
+                self._member.leave()
         except Failure as failure:
             self._warn(failure)
             code = FAILED

@@ -85,6 +85,11 @@ class ReadRange:
         """Whether reading starts at the end of each partition."""
         return self._start.word == plan.LATEST and not self._until_end
 
+    @property
+    def starts_at_beginning(self) -> bool:
+        """Whether the user has chosen the beginning. With only an end, the beginning is merely the default."""
+        return self._start.word == plan.EARLIEST
+
     def bounds(self) -> Bounds:
         """The same start and end, for a `RangeSource`."""
         start = self._start

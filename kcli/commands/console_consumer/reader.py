@@ -13,9 +13,13 @@ from kcli.errors import SUCCESS, Failure
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.consoles.runs import ConsoleReader
 from kcli.records.plan.record_filter import RecordFilter
+from kcli.waits import Wait
 
 # Joining a group or finding the start offsets may take so long, whatever --timeout-ms says: the topic is not idle then.
 START_TIMEOUT_MS = 5_000.0
+LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when only its end is missing
+# What a run with an end waits for. Without an end, a topic that stays idle is no delay.
+RECORDS = "the brokers to send the remaining records"
 
 
 class ReadTask(NamedTuple):
@@ -49,12 +53,15 @@ class TaskReader(ConsoleReader):
     def __init__(self, task: ReadTask, network: Network) -> None:
         super().__init__(network)
         self._task = task
+        self._wait = Wait()
 
     def _on_failure(self, failure: Failure) -> None:
+        self._wait.end()
         self.printer.write()
         super()._on_failure(failure)
 
     def _close(self) -> int:
+        self._wait.end()
         try:
             self.printer.finish()
         except OSError:  # a closed terminal: the signal for it ends the run

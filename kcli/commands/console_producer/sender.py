@@ -7,6 +7,7 @@ the reason is printed. A second signal gives up the rest.
 import os
 import threading
 from collections.abc import Iterable
+from contextlib import nullcontext
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.client_settings import ProducerSettings
@@ -26,8 +27,10 @@ from kcli.records.plan import console as plan
 from kcli.records.ranges.identity import Replaced, TopicIdentities
 from kcli.report import Report
 from kcli.text.units import count_of
+from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataResponse
 
+ACKNOWLEDGEMENTS = "the brokers to acknowledge the records"
 MAX_REPORTED = 10  # failures, one by one
 MAX_PARSED = 2048  # lines that are parsed one by one before they are sent: the connections wait meanwhile
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
@@ -137,7 +140,9 @@ class LineSender:
             for lines in self._input_lines(network, producer):
                 if lines and not self._read and isinstance(self._lines, plan.RecordParser):
                     self._check_for_printed_records(lines[0])
-                self._send(producer, lines)
+                # The line editor has the terminal to itself.
+                with nullcontext() if self._editor else Wait(ACKNOWLEDGEMENTS):
+                    self._send(producer, lines)
                 if self._sync and self._failed:
                     break
             self._close_editor()
@@ -145,7 +150,8 @@ class LineSender:
                 print_message(notice)
                 self._read = self._sent + self._failed
             else:
-                transactions.finish()
+                with Wait(ACKNOWLEDGEMENTS):
+                    transactions.finish()
         except Failure as failure:
             self._close_editor()
             if notice := transactions.abort():

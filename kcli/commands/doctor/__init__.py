@@ -23,6 +23,7 @@ from kcli.errors import Usage
 from kcli.printing import terminal_columns
 from kcli.report import Report
 from kcli.text import spelling
+from kcli.waits import Wait
 
 EXAMPLES = """
     kcli doctor
@@ -124,7 +125,8 @@ def _take_snapshot(connection: Connection, checks: Sequence[str], interval: int 
     snapshot = take_snapshot(connect, connection, parts)
     if interval is None:
         return snapshot
-    time.sleep(interval)
+    with Wait(f"{interval} s to pass between two snapshots"):
+        time.sleep(interval)
     earlier = EarlierSnapshots(snapshot, snapshot, capacity.measure_disk_space(snapshot))
     return take_snapshot(connect, connection, parts, earlier)
 

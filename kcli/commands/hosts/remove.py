@@ -22,6 +22,7 @@ from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import Failure, Refused, few_of
 from kcli.reassignments import cordons
 from kcli.report import Report
+from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 
 RETIRE_S = 240.0
@@ -129,11 +130,12 @@ def _recreate_partitions(cluster: HostsCluster, topics: Sequence[Topic]) -> None
     with admin_client.connect(connection(cluster)) as admin:
         replicas = lost_partitions.new_replicas(topics, [broker.id for broker in admin.describe_cluster().brokers])
         admin.alter_partition_reassignments(replicas)
-        while leaderless := lost_partitions.leaderless(admin.describe_topics(names), replicas):
-            if time.monotonic() >= deadline:
-                raise Failure(f"{few_of(leaderless)}: no leader after {LEADER_S:.0f} s.")
-            admin.elect_leaders("UNCLEAN", replicas)
-            time.sleep(POLL_S)
+        with Wait("the partitions to get leaders"):
+            while leaderless := lost_partitions.leaderless(admin.describe_topics(names), replicas):
+                if time.monotonic() >= deadline:
+                    raise Failure(f"{few_of(leaderless)}: no leader after {LEADER_S:.0f} s.")
+                admin.elect_leaders("UNCLEAN", replicas)
+                time.sleep(POLL_S)
 
 
 def _unregister(cluster: HostsCluster, host: Host) -> None:

@@ -10,6 +10,7 @@ from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.model import HostsCluster, VoterChanges
 from kcli.commands.hosts.plan import voters
 from kcli.errors import Failure
+from kcli.waits import Wait
 
 DISCOVERY_S = 30.0  # how long controllers may take to find one another
 POLL_S = 0.1
@@ -55,15 +56,16 @@ def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
     changes = voters.plan_voter_changes(cluster, quorum)
     if quorum is None or changes == VoterChanges():
         return False
-    while quorum is None or not {replica.id for replica in quorum.observers}.issuperset(changes.joining):
-        if time.monotonic() >= deadline:
-            raise Failure(
-                f"The controllers did not discover node {changes.joining[0]} within {DISCOVERY_S:.0f} s.",
-                "Check its log, then retry:",
-                command=("hosts", "up"),
-            )
-        time.sleep(POLL_S)
-        quorum = cluster_health.describe_quorum(nodes)
+    with Wait("the controllers to discover the new nodes"):
+        while quorum is None or not {replica.id for replica in quorum.observers}.issuperset(changes.joining):
+            if time.monotonic() >= deadline:
+                raise Failure(
+                    f"The controllers did not discover node {changes.joining[0]} within {DISCOVERY_S:.0f} s.",
+                    "Check its log, then retry:",
+                    command=("hosts", "up"),
+                )
+            time.sleep(POLL_S)
+            quorum = cluster_health.describe_quorum(nodes)
     new_disks = {replica.id: replica.directory_id for replica in quorum.observers}
     old_disks = {replica.id: replica.directory_id for replica in quorum.voters}
     by_id = {node.id: node for node in cluster.nodes}

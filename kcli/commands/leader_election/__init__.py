@@ -24,6 +24,7 @@ from kcli.printing import print_message
 from kcli.reassignments import queries
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
+from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 
 EXAMPLES = """
@@ -159,7 +160,8 @@ def command(
     assert batch_size is not None
     for number, batch in enumerate(plan.batches(preview.turns, batch_size)):
         if number:
-            time.sleep(batch_pause_ms / 1000)
+            with Wait("the end of the pause between two batches"):
+                time.sleep(batch_pause_ms / 1000)
         answers |= _elect(admin, election_type, batch)
     return _report(admin, election_type, answers, preview)
 

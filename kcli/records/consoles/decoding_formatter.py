@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from kcli.records.consoles.schema_census import SchemaCensus
 from kcli.records.ranges.identity import TopicIdentities
-from kcli.records.render.console import DecodedRecord, Formatter, Record
+from kcli.records.render.console import DecodedRecord, Formatter, Record, escape_controls
 from kcli.records.serialization import KEY, VALUE, framing, other_frames
 from kcli.records.serialization.decoder import Decoded, RecordDecoder
 from kcli_protocol.messages.metadata import MetadataResponse
@@ -27,9 +27,20 @@ class SchemaIds(NamedTuple):
 
 
 class DecodingFormatter(Formatter):
-    """As long as no record names a schema, this costs next to nothing, and no registry is looked for."""
+    """As long as no record names a schema, this costs next to nothing, and no registry is looked for.
 
-    def __init__(self, formatter: Formatter, decoder: RecordDecoder, schema_ids: SchemaIds | None = None) -> None:
+    escapes  whether control characters are printed as escapes
+    """
+
+    def __init__(
+        self,
+        formatter: Formatter,
+        decoder: RecordDecoder,
+        schema_ids: SchemaIds | None = None,
+        *,
+        escapes: bool = False,
+    ) -> None:
+        self._escapes = escapes
         self._formatter = formatter
         self.decoder = decoder
         self._schema_ids = schema_ids
@@ -48,7 +59,8 @@ class DecodingFormatter(Formatter):
             self.decoder.forget_schemas()
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
-        return self._formatter.records(topic, partition, append_time, records)
+        text = self._formatter.records(topic, partition, append_time, records)
+        return escape_controls(text) if self._escapes else text
 
     def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
         contents = {part: list(map(attrgetter(part), records)) for part in self._parts}

@@ -4,7 +4,7 @@ import sys
 from collections.abc import Mapping
 
 from kcli.client.connection import Connection, properties
-from kcli.command_line import confluent_scripts
+from kcli.command_line import confluent_scripts, options
 from kcli.command_line.console_properties import FORMATTER_PROPERTIES
 from kcli.errors import Failure, Setup
 from kcli.printing import print_message
@@ -52,7 +52,9 @@ def create_formatter(
             raise Setup(f"--{part}-format {name} needs a schema, but no schema registry is configured", advice)
     schema_ids = SchemaIds(texts.get(ID_SEPARATOR, "\t").encode(), texts.get("null.literal", "null").encode())
     prints_ids = has_deserializers and plan.is_true(texts.get(PRINT_IDS, ""))
-    return DecodingFormatter(formatter, decoder, schema_ids if prints_ids else None)
+    # A template may have control characters on purpose, such as colors.
+    escapes = options.shows_terminal_view() and printing.format is None
+    return DecodingFormatter(formatter, decoder, schema_ids if prints_ids else None, escapes=escapes)
 
 
 def _properties(printing: PrintingOptions) -> dict[str, str]:

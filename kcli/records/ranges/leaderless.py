@@ -5,6 +5,7 @@ from collections.abc import Callable, Collection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.topology import leaderless_notice
 from kcli.errors import Failure, few_of
 
 CHECK_INTERVAL_MS = 2_000.0
@@ -43,8 +44,7 @@ class LeaderlessPartitions:
             self._next_check_ms = now_ms + CHECK_INTERVAL_MS
             current = set(self.current())
             if new := sorted(self._previous & current - self._reported):
-                verb = "has" if len(new) == 1 else "have"
-                self._network.notice(f"{partition_names(new)} {verb} no leader; waiting for one")
+                self._network.notice(leaderless_notice(new))
             self._reported = self._reported & current | set(new)
             self._previous = current
         return self._next_check_ms - now_ms

@@ -18,6 +18,7 @@ from kcli.client.connection.registry_settings import RegistryIdentity
 from kcli.records.registry import LATEST, NOT_FOUND, RegistryRefused, RegistryUnreachable, Schema, SchemaVersion
 from kcli.records.registry.login import USER_INFO, RegistryLogin
 from kcli.records.registry.subjects import DEFAULT_CONTEXT, context_of, qualified
+from kcli.waits import Wait
 from kcli_security import http_exchange
 
 MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
@@ -240,9 +241,10 @@ class RegistryClient:
                 request.add_unredirected_header(name, value)  # a redirect may lead to another host
             tls_context = self._tls_context if url.startswith("https:") else None
             try:
-                response = http_exchange.send_request(
-                    request, self._login.timeout_s, tls_context, MAX_RESPONSE_BYTES, self._login.proxy
-                )
+                with Wait(f"the schema registry at {url}"):
+                    response = http_exchange.send_request(
+                        request, self._login.timeout_s, tls_context, MAX_RESPONSE_BYTES, self._login.proxy
+                    )
             except http_exchange.RequestFailed as error:
                 route = f" through the proxy {self._login.proxy}" if self._login.proxy else ""
                 problems.append(f"{url} cannot be reached{route}: {error}")

@@ -12,6 +12,7 @@ from typing import NamedTuple, Protocol
 from uuid import UUID
 
 from kcli.errors import Failure, Usage
+from kcli.report import printable
 from kcli.text import java, utf8
 from kcli.text.format_timestamps import format_utc
 
@@ -95,6 +96,8 @@ class CoordinatorRecord(Protocol):
 
 Decode = Callable[[bytes], bytes]
 ReadCoordinator = Callable[[str, bytes, bytes | None], CoordinatorRecord | None]  # takes the name of the schema
+# All control characters but the tab and the line ends LF and CRLF.
+_CONTROL = re.compile(r"(?!\r\n)[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 _UNPRINTABLE = re.compile(rb"[^ -\[\]-~]")
 
 
@@ -307,6 +310,11 @@ def formatter(
         return Coordinator(*COORDINATORS[full], read)
     known = ", ".join((DEFAULT, LOGGING, NOTHING, *COORDINATORS))
     raise Usage(name, f"There is no such formatter. Choose from {known}.")
+
+
+def escape_controls(text: bytes) -> bytes:
+    """Text that cannot clear a terminal or move its cursor. Bytes that are not UTF-8 are escaped, too."""
+    return _CONTROL.sub(lambda match: printable(match[0]), text.decode(errors="backslashreplace")).encode()
 
 
 def summary(count: int) -> str:

@@ -114,6 +114,11 @@ class ClassicMember:
         return {key: offset for key, offset in self._read.items() if self._committed.get(key) != offset}
 
     @property
+    def is_stable(self) -> bool:
+        """Whether the member has joined, and has exactly the partitions that the group has assigned to it."""
+        return self.phase is Phase.STABLE
+
+    @property
     def losing(self) -> frozenset[TopicPartition]:
         """The partitions that are given up as soon as their offsets are committed."""
         return self.assigned if self.phase in (Phase.COMMITTING, Phase.LEAVING) else frozenset()

@@ -39,6 +39,10 @@ class ConsumerProtocolMember(ClassicMember):
         self._epoch_is_stale = False  # a commit was refused, since a heartbeat has changed the epoch, or is about to
 
     @property
+    def is_stable(self) -> bool:
+        return self.phase is Phase.STABLE and self.epoch.generation != JOIN and self.assigned == self._target
+
+    @property
     def losing(self) -> frozenset[TopicPartition]:
         return self.assigned if self.phase is Phase.LEAVING else self.assigned - self._target
 

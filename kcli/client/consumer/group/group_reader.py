@@ -68,6 +68,8 @@ class GroupReader:
         settings: GroupSettings,
         listener: GroupListener | None = None,
         random_bytes: Callable[[int], bytes] = os.urandom,
+        *,
+        waits_for_topic: bool = True,
     ) -> None:
         """`random_bytes` returns as many random bytes as it is asked for."""
         self._network = network
@@ -76,6 +78,7 @@ class GroupReader:
         self._settings = settings
         self._listener = listener or GroupListener()
         self._random_bytes = random_bytes
+        self._waits_for_topic = waits_for_topic
         self._member: ClassicMember | None = None  # None: there is no metadata yet
         self._requests: CoordinatorRequests
         self._positions = ReadPositions()
@@ -98,6 +101,22 @@ class GroupReader:
     def partition_count(self) -> int:
         """How many partitions the member has."""
         return len(self._assigned)
+
+    @property
+    def assignment(self) -> frozenset[TopicPartition]:
+        return frozenset(self._assigned)
+
+    @property
+    def is_stable(self) -> bool:
+        """Whether the member has joined, and knows of no rebalance."""
+        return self._member is not None and self._member.is_stable
+
+    def selected_partitions(self) -> set[TopicPartition]:
+        """All partitions of the topics that the member subscribes to, whichever member has them."""
+        counts = self._partition_counts()
+        return {
+            TopicPartition(topic, index) for topic in self._selected_topics() for index in range(counts.get(topic, 0))
+        }
 
     @property
     def has_left(self) -> bool:
@@ -235,8 +254,10 @@ class GroupReader:
             name = self._selection.topic or ""
             suggestion = topic_suggestions.did_you_mean(name, topic_suggestions.other_topics(self._network))
             self._keep_metadata(frozenset())
-            message = f"Topic {name} does not exist; waiting for it"
-            self._network.notice(". ".join(filter(None, (message, suggestion))))
+            message = f"Topic {name} does not exist"
+            if not self._waits_for_topic:
+                raise Failure(message, suggestion)
+            self._network.notice(". ".join(filter(None, (f"{message}; waiting for it", suggestion))))
         if self._explain and (
             self._selection.topic is None or coordinator_errors.OFFSETS_TOPIC in self._network.topology.topics
         ):
@@ -288,7 +309,7 @@ class GroupReader:
         assert self._member, "it has asked"
         now_ms = self._network.now_ms()
         member = self._member
-        positions = {key: self._position(key) for key in self._assigned}
+        positions = {key: self.position(key) for key in self._assigned}
         busy = set() if self._has_left else {*self._listener.busy}
         if self._losing_since is not None and now_ms < self._losing_since + LOCATE_MS:
             busy |= {key for key, position in positions.items() if position < 0}
@@ -297,7 +318,8 @@ class GroupReader:
         if member is self._member:
             self._hold_back(now_ms)
 
-    def _position(self, key: TopicPartition) -> int:
+    def position(self, key: TopicPartition) -> int:
+        """The offset up to which an assigned partition has been processed; negative while it is not known."""
         return self._positions.position(key, NOWHERE if key in self._stopped else self._fetcher.position(key))
 
     def _hold_back(self, now_ms: float) -> None:
@@ -320,7 +342,7 @@ class GroupReader:
         if len(located) < len(positions):
             self._fetcher.look_up_positions()
         resumed = self._stopped - losing - {*self._listener.busy}
-        starts = {key: self._position(key) for key in resumed}
+        starts = {key: self.position(key) for key in resumed}
         self._positions.forget(resumed)
         self._fetcher.assign(starts)
         self._stopped -= resumed

@@ -13,6 +13,7 @@ from kcli.commands.cluster.clone.plan import Clone, Request
 from kcli.errors import Failure, Refused, few_of
 from kcli.records.ranges.source import RangeSource
 from kcli.text.spelling import did_you_mean
+from kcli.waits import Wait
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records import batch
 
@@ -57,12 +58,13 @@ def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) ->
 
 def _describe_after_elections(admin: Admin, names: Sequence[str]) -> Sequence[Topic]:
     deadline_s = time.monotonic() + ELECTION_WAIT_S
-    while True:
-        topics = admin.describe_topics(names)
-        has_leaders = all(partition.leader is not None for topic in topics for partition in topic.partitions)
-        if has_leaders or time.monotonic() >= deadline_s:
-            return topics
-        time.sleep(RETRY_S)
+    with Wait("the partitions of the source to get leaders"):
+        while True:
+            topics = admin.describe_topics(names)
+            has_leaders = all(partition.leader is not None for topic in topics for partition in topic.partitions)
+            if has_leaders or time.monotonic() >= deadline_s:
+                return topics
+            time.sleep(RETRY_S)
 
 
 def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:

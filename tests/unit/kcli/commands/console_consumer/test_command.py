@@ -317,7 +317,7 @@ def test_until_latest_does_not_wait_for_a_topic(kcli: Kcli) -> None:
         ("--topic t --format %k --output json", 'Option "[format]" can\'t be used with option "[output]"'),
         ("--include [", "--include: '[' is not a regular expression: unterminated character set at position 0"),
         ("--topic t --group g --offset -3", "Options group and offset cannot be specified together."),
-        ("--topic t --command-property group.id=g --until latest",
+        ("--topic t --command-property group.id=g --until now",
          "Options group and until cannot be specified together."),
         (
             "--topic t --group g --command-property group.protocol=share",
@@ -364,3 +364,9 @@ def test_reading_without_a_broker_fails(kcli: Kcli, command: str) -> None:
     first, advice = err.splitlines()
     assert (out, first, code) == (b"", f"No broker answers at {gone.bootstrap}", 1)
     assert "kcli cluster up" in advice
+
+
+def test_only_kclis_own_view_escapes_control_characters(kcli: Kcli) -> None:
+    fill(kcli.cluster, (None, b"\x1b[2J\xff\tgr\xc3\xbcn\rover"))
+    assert kcli.on_terminal("consume t -e") == ([r"\x1b[2J\xff" + "\tgrün" + r"\rover"], 0)
+    assert kcli("consume t -e")[0] == b"\x1b[2J\xff\tgr\xc3\xbcn\rover\n"

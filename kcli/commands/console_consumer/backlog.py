@@ -1,0 +1,42 @@
+"""Where a member of a group stops with `--until latest`: at the end that each partition had when it was assigned."""
+
+from kcli.client.consumer.fetched_chunks import FetchedChunk
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_reader import GroupReader
+from kcli.client.consumer.offset_lookup import OffsetLookup
+from kcli.client.model import TopicPartition
+from kcli.client.pipeline.network import FOREVER_MS
+from kcli_protocol.special_timestamps import LATEST
+
+
+class Backlog:
+    def __init__(self, member: GroupReader, fetcher: Fetcher) -> None:
+        self._member = member
+        self._fetcher = fetcher
+        self._lookups: dict[TopicPartition, OffsetLookup] = {}
+
+    def look_up_ends(self) -> float:
+        """Request the end offsets that are still unknown; return when to call this again, in ms. Raises Failure."""
+        if new_partitions := self._member.seen - self._lookups.keys():
+            lookup = self._fetcher.start_lookup(dict.fromkeys(new_partitions, LATEST))
+            self._lookups |= dict.fromkeys(new_partitions, lookup)
+        incomplete = dict.fromkeys(lookup for lookup in self._lookups.values() if lookup.missing)
+        return min((lookup.request_missing() for lookup in incomplete), default=FOREVER_MS)
+
+    def limit(self, chunk: FetchedChunk) -> None:
+        """Cut off the records after the end: they are neither printed nor committed.
+
+        A chunk that arrives before the end offset is known was fetched before that offset was read, and stays whole.
+        """
+        if (end := self._end(chunk.key)) is not None:
+            # The end of a printed chunk is committed, and another member may have committed a later offset.
+            chunk.end = min(chunk.end, max(end, self._member.position(chunk.key)))
+
+    def unread(self) -> set[TopicPartition]:
+        """The member's partitions whose records are not all written yet."""
+        ends = {partition: self._end(partition) for partition in self._member.assignment}
+        return {partition for partition, end in ends.items() if end is None or self._member.position(partition) < end}
+
+    def _end(self, partition: TopicPartition) -> int | None:
+        lookup = self._lookups.get(partition)
+        return lookup.found[partition].offset if lookup and partition in lookup.found else None
