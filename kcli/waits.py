@@ -45,13 +45,13 @@ class _WaitingLine:
     """A thread keeps the line current while the main thread is blocked, and ends when nothing is waited for."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
+        self._condition = threading.Condition()
         self._start_times_s: dict[Wait, float] = {}  # from the outermost wait to the innermost
         self._shown: Wait | None = None
         self._has_thread = False
 
     def add(self, wait: Wait) -> None:
-        with self._lock:
+        with self._condition:
             self._start_times_s.setdefault(wait, time.monotonic())
             if not self._has_thread:
                 # If the system allows no further thread, the command only lacks this line.
@@ -61,24 +61,27 @@ class _WaitingLine:
 
     def remove(self, wait: Wait) -> None:
         if wait in self._start_times_s:
-            with self._lock:
+            with self._condition:
                 del self._start_times_s[wait]
                 if wait is self._shown:
                     self._shown = None
                     clear_progress()
+                if not self._start_times_s:
+                    self._condition.notify()
 
     def _refresh(self) -> None:
-        while True:
-            time.sleep(REFRESH_S)
-            with self._lock:
-                if not self._start_times_s:
-                    self._has_thread = False
-                    return
-                for wait, start_s in reversed(self._start_times_s.items()):
-                    if (waited_s := time.monotonic() - start_s) >= PATIENCE_S:
-                        self._shown = wait
-                        show_progress(f"[{waited_s:.0f} s] Waiting for {wait.subject}")
-                        break
+        with self._condition:
+            while self._start_times_s:
+                self._show_innermost_wait()
+                self._condition.wait(REFRESH_S)
+            self._has_thread = False
+
+    def _show_innermost_wait(self) -> None:
+        for wait, start_s in reversed(self._start_times_s.items()):
+            if (waited_s := time.monotonic() - start_s) >= PATIENCE_S:
+                self._shown = wait
+                show_progress(f"[{waited_s:.0f} s] Waiting for {wait.subject}")
+                return
 
 
 _line = _WaitingLine()
