@@ -65,6 +65,8 @@ class Compaction:
     """The work of one round.
 
     sources    the segments, oldest first, up to the offset `end`, exclusive; everything before `start` is clean
+    aborted_across_end
+               the aborted transactions that begin before `end` and whose markers do not: no source may list them
     mark       the suffix of the files that it writes
     producers  (epoch, last offset) of each; offset -1: it wrote only markers
     """
@@ -73,6 +75,7 @@ class Compaction:
     sources: tuple[SourceSegment, ...]
     start: int
     end: int
+    aborted_across_end: tuple[AbortedTxn, ...]
     mark: str
     now_ms: int
     delete_retention_ms: int
@@ -100,21 +103,22 @@ class _Compactor:
 
     def steps(self) -> Iterator[object]:
         work = self._work
-        yield from self._read_keys([source for source in work.sources if source.end > work.start])
+        aborted = [entry for source in work.sources for entry in self._aborted(source) if entry.last_offset < work.end]
+        aborted += work.aborted_across_end
+        yield from self._read_keys([source for source in work.sources if source.end > work.start], aborted)
         self._latest.update_marks()
         sources = [source for source in work.sources if source.base < self._end]
-        txns = CleanedTransactionMetadata(entry for source in sources for entry in self._aborted(source))
+        txns = CleanedTransactionMetadata(aborted)
         for group in self._groups(sources):
             yield from self._rewrite(group, txns)
         yield CleanedUpTo(self._end)
 
     # -- which records stay
 
-    def _read_keys(self, sources: list[SourceSegment]) -> Iterator[int]:
+    def _read_keys(self, sources: list[SourceSegment], aborted: list[AbortedTxn]) -> Iterator[int]:
         """Record the latest position of every key in the dirty part, which ends early if there are too many keys."""
         latest = self._latest
-        entries = (entry for source in sources for entry in self._aborted(source))
-        txns = CleanedTransactionMetadata(entry for entry in entries if entry.last_offset >= self._work.start)
+        txns = CleanedTransactionMetadata(entry for entry in aborted if entry.last_offset >= self._work.start)
         for source in sources:
             first, plain = len(latest.marks), True
             for _, head, data in self._batches(source):

@@ -40,7 +40,7 @@ class CompactionRound:
         *,
         ignores_lag: bool = False,
     ) -> None:
-        """Plan a round.
+        """Plan a round. Raises StorageFailed.
 
         unique       goes into the names of files. No other round may use it, not even one of a dead process
         ignores_lag  whether it also compacts records that are younger than min.compaction.lag.ms
@@ -69,6 +69,7 @@ class CompactionRound:
             ),
             start=start,
             end=end,
+            aborted_across_end=tuple(log.aborted_transactions(end, end)),
             mark=self._mark,
             now_ms=timestamp_ms,
             delete_retention_ms=settings.delete_retention_ms,

@@ -12,6 +12,7 @@ from kcli_protocol.errors import Rejected
 from kcli_server.log import dirty_ratio
 from kcli_server.log.compaction_round import CompactionRound, RoundLimits
 from kcli_server.log.log_dir import LogDir
+from kcli_server.log.log_owner import StorageFailed
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.ports import Rng, WorkerDied, Workers
 
@@ -122,9 +123,12 @@ class LogCleaner:
             self._stop_workers_at_ms = now_ms + IDLE_MS
             unique = self._rng.uuid().hex
             cleaned_to = self._dir_of(log).cleaned_to(log)
-            round_ = CompactionRound(
-                log, cleaned_to, timestamp_ms, self._limits.share, unique, ignores_lag=log is requested_log
-            )
+            try:
+                round_ = CompactionRound(
+                    log, cleaned_to, timestamp_ms, self._limits.share, unique, ignores_lag=log is requested_log
+                )
+            except StorageFailed:  # the log's directory is offline now
+                continue
             self._rounds[log] = round_
             round_.begin(self._workers, partial(self._on_round_ended, round_))
 

@@ -172,7 +172,7 @@ class PartitionLog(AppendableLog):
         return self.producers.first_unstable_offset
 
     def aborted_transactions(self, start: int, end: int) -> list[AbortedTxn]:
-        """Find the aborted transactions with records in [start, end)."""
+        """Find the aborted transactions that begin before `end` and whose markers are not before `start`."""
         with self.fence_on_error():
             return log_reader.aborted(self.segments, start, end)
 

@@ -1,5 +1,7 @@
 """Compaction: the latest record of every key stays, and so does what readers and producers still need."""
 
+from collections import Counter
+from random import Random
 from typing import Any
 
 import pytest
@@ -295,3 +297,50 @@ def test_an_emptied_batch_is_a_bare_header_without_a_codec(codec: int) -> None:
     head = batch.verify(log.read(0, 1, log.leo).data)
     assert (head.size, head.attributes, head.base_timestamp, head.max_timestamp) == (batch.HEADER_SIZE, 0, -1, NOW)
     assert (head.producer_id, head.producer_epoch, head.last_sequence) == (7, 0, 0)
+
+
+@pytest.mark.parametrize("marker_is_in_active_segment", [True, False], ids=["active segment", "young segment"])
+def test_an_aborted_record_supersedes_nothing_if_its_marker_is_after_the_compacted_part(
+    marker_is_in_active_segment: bool,
+) -> None:
+    transactional = {"producer_id": 7, "producer_epoch": 0, "base_sequence": 0, "transactional": True}
+    log = filled(
+        new_disk(),
+        put(("a", "committed"), at=NOW - 5000),
+        put(("a", "aborted"), at=NOW - 5000, **transactional),
+        min_compaction_lag_ms=1000,
+    )
+    log.append(marker(7, ABORT), 0, NOW, origin=AppendOrigin.COORDINATOR)
+    if not marker_is_in_active_segment:
+        log.roll(NOW)
+    log.hw = log.leo
+    assert compacted(log) == 2
+    assert found(log) == [(0, "a", "committed")]
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_the_latest_committed_record_of_every_key_survives_rounds_between_transactions(seed: int) -> None:
+    rng = Random(seed)
+    log = open_log(new_disk(), **SETTINGS)
+    open_transactions: dict[int, list[tuple[int, str]]] = {}
+    sequences = Counter[int]()
+    committed: list[tuple[int, str]] = []
+    cleaned_to = 0
+    for _ in range(60):
+        producer_id = rng.randrange(3)
+        if producer_id in open_transactions and rng.random() < 0.5:
+            outcome = rng.choice([COMMIT, ABORT])
+            log.append(marker(producer_id, outcome), 0, NOW, origin=AppendOrigin.COORDINATOR)
+            records = open_transactions.pop(producer_id)
+            committed += records if outcome == COMMIT else []
+        else:
+            key = rng.choice("abcd")
+            open_transactions.setdefault(producer_id, []).append((log.leo, key))
+            producer = {"producer_id": producer_id, "producer_epoch": 0, "base_sequence": sequences[producer_id]}
+            log.append(put((key, "v"), transactional=True, **producer), 0, NOW)
+            sequences[producer_id] += 1
+        log.hw = log.leo
+        if rng.random() < 0.3:
+            cleaned_to = compacted(log, cleaned_to=cleaned_to)
+            latest_offsets = {key: offset for offset, key in sorted(committed)}
+            assert set(latest_offsets.values()) <= {offset for offset, _, _ in found(log)}
