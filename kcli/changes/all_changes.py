@@ -18,23 +18,34 @@ from kcli.changes.journal import Entry
 from kcli.command_line import conventions
 from kcli.errors import Failure
 
+UNLISTED = ""
+
 
 class ToolChange(NamedTuple):
     """An entry of a tool's journal.
 
     tool       the name of the tool's command
     summary    what was changed, in a line
-    is_undone  known only to `readable_changes`, which has seen the later entries
+    undo       the entry that has reverted it; known only to `readable_changes`, which has seen the later entries
     """
 
     tool: str
     entry: Entry
     summary: str
-    is_undone: bool = False
+    undo: Entry | None = None
 
     @property
     def id(self) -> str:
         return self.entry.id
+
+    @property
+    def is_undone(self) -> bool:
+        return self.undo is not None
+
+    @property
+    def is_partly_undone(self) -> bool:
+        """Whether its undo has listed something that it could not restore."""
+        return bool(getattr(self.undo, "is_partial", False))
 
     @property
     def is_step(self) -> bool:
@@ -43,21 +54,32 @@ class ToolChange(NamedTuple):
 
 
 def entry_ids() -> Iterator[tuple[str, str]]:
-    """The tool and the id of every entry, the newest first. Raises Failure: a journal's folder cannot be read."""
-    journals = {tool: journal.entry_ids(tool) for tool in conventions.JOURNALED}
+    """The tool and the id of every entry, the last active one first.
+
+    A directory that cannot be listed counts as one unreadable entry, UNLISTED, as old as the last write to it.
+    """
+    journals = {tool: _last_activities(tool) for tool in conventions.JOURNALED}
     uses = Counter(chain.from_iterable(journals.values()))
     # Earlier releases numbered the changes of one second for each tool separately. Then the files' times decide.
     unclear_seconds = {journal.entry_order(entry_id)[0] for entry_id, count in uses.items() if count > 1}
 
     def order(named: tuple[str, str]) -> tuple[tuple[str, ...], int, int]:
-        second, number = journal.entry_order(named[1])
-        return second, _written_ns(*named) if second in unclear_seconds else 0, number
+        tool, entry_id = named
+        second, number = journal.entry_order(journals[tool][entry_id])
+        return second, _written_ns(*named) if second in unclear_seconds and entry_id != UNLISTED else 0, number
 
     return heapq.merge(*(_written_entries(tool, ids) for tool, ids in journals.items()), key=order, reverse=True)
 
 
+def _last_activities(tool: str) -> dict[str, str]:
+    try:
+        return journal.last_activities(tool)
+    except Failure:
+        return {UNLISTED: journal.last_write(tool)}
+
+
 def _written_entries(tool: str, ids: Iterable[str]) -> Iterator[tuple[str, str]]:
-    return ((tool, entry_id) for entry_id in ids if journal.is_written(tool, entry_id))
+    return ((tool, entry_id) for entry_id in ids if entry_id == UNLISTED or journal.is_written(tool, entry_id))
 
 
 def _written_ns(tool: str, entry_id: str) -> int:
@@ -65,7 +87,9 @@ def _written_ns(tool: str, entry_id: str) -> int:
 
 
 def read_change(tool: str, entry_id: str) -> ToolChange:
-    """Read an entry that exists. Raises Failure: it is damaged."""
+    """Read an entry that exists. Raises Failure: it is corrupt or unreadable."""
+    if entry_id == UNLISTED:
+        journal.entry_ids(tool)  # raises the error of the directory
     history = subcommand(tool, "history")
     assert isinstance(history, HistoryCommand)
     entry = history.journal.read(entry_id)
@@ -82,7 +106,7 @@ def readable_changes(damaged: list[Failure]) -> Iterator[ToolChange]:
             damaged.append(failure)
             continue
         if not change.is_step:
-            yield change._replace(is_undone=undone[tool, change.entry.cluster_id].is_undone(change.entry))
+            yield change._replace(undo=undone[tool, change.entry.cluster_id].undo_of(change.entry))
 
 
 def subcommand(tool: str, name: str) -> click.Command:

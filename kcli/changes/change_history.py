@@ -138,16 +138,17 @@ class UndoneEntries:
     """
 
     def __init__(self) -> None:
-        self._undone: set[str] = set()
-        self._is_next_undone = False
+        self._undos = dict[str, Entry]()
+        self._undo_of_next: Entry | None = None
 
-    def is_undone(self, entry: Entry) -> bool:
-        is_undone = self._is_next_undone or entry.id in self._undone
-        is_in_effect = is_finished_undo(entry) and not is_undone
-        self._is_next_undone = is_in_effect and entry.undoes is None
+    def undo_of(self, entry: Entry) -> Entry | None:
+        """The undo that has reverted the next entry, and is still in effect."""
+        undo = self._undo_of_next or self._undos.get(entry.id)
+        is_in_effect = is_finished_undo(entry) and undo is None
+        self._undo_of_next = entry if is_in_effect and entry.undoes is None else None
         if is_in_effect and entry.undoes is not None:
-            self._undone.add(entry.undoes)
-        return is_undone
+            self._undos.setdefault(entry.undoes, entry)
+        return undo
 
 
 def last_is_undone(newest_first: Iterable[Entry]) -> bool:
@@ -167,7 +168,7 @@ def last_is_undone(newest_first: Iterable[Entry]) -> bool:
 def last_in_effect(newest_first: Iterable[EntryType]) -> EntryType | None:
     """The newest change that is not undone."""
     undone = UndoneEntries()
-    return next((entry for entry in newest_first if not undone.is_undone(entry) and entry.what != UNDO), None)
+    return next((entry for entry in newest_first if undone.undo_of(entry) is None and entry.what != UNDO), None)
 
 
 def change_to_undo(

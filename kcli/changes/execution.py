@@ -9,6 +9,7 @@ request cannot be seen.
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
+from enum import Enum, auto
 from typing import Generic, NamedTuple
 
 from kcli.changes.contradictions import find_contradictions, warn_of_contradictions
@@ -16,7 +17,7 @@ from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN
 from kcli.changes.recorder import Recorder
 from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
 from kcli.client.transport import request_trace
-from kcli.command_line import confirmation, prompts
+from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import Failure, Refused, few_of
 from kcli.printing import print_message
@@ -27,14 +28,37 @@ READ_BACK_S = 3.0
 READ_BACK_TIMEOUT_MS = 5000
 FIRST_PAUSE_S = 0.005
 MAX_PAUSE_S = 1.0
+NO_ENTRY_NOTE = "This command has no entry in the history, because an undo would have nothing to restore."
 UNKNOWN_NOTE = "The change may or may not have been applied. Check the cluster, or run the command again."
+
+
+class NoPrompt(Enum):
+    """Why a change is made without a prompt."""
+
+    # The command specifies exactly what changes, and no records are lost.
+    NO_LOSS = auto()
+    # A script runs the command, or the user has passed --yes.
+    UNATTENDED = auto()
+    # The command has prompted already, for more than this change.
+    CONFIRMED = auto()
+
+
+class NoEntry(Enum):
+    """Why a change gets no entry in the journal."""
+
+    # No part of it could be undone.
+    IRREVERSIBLE = auto()
+    # The journal is kept by cluster, and this change is one of a schema registry.
+    OUTSIDE_THE_CLUSTER = auto()
+    # The entry of the command's main change records it.
+    PART_OF_ANOTHER = auto()
 
 
 class Change(NamedTuple, Generic[Key, Value]):
     """A plan for resources of one kind.
 
     former        the values from which it was planned, as far as they are known
-    action        its name in the journal; None: it gets no entry
+    action        its name in the journal, or why it gets no entry
     topic_ids     those of its topics, read before `former`
     is_derived    whether `new` holds only for `former`, as for an undo. Otherwise the user has typed the new values
     undoes        the entry that it reverts
@@ -44,14 +68,14 @@ class Change(NamedTuple, Generic[Key, Value]):
     resources: Resources[Key, Value]
     former: Mapping[Key, Value]
     new: Mapping[Key, Value]
-    action: str | None = None
+    action: str | NoEntry
     topic_ids: TopicIds | None = None
     is_derived: bool = False
     undoes: str | None = None
     precondition: Callable[[], None] | None = None
 
 
-def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Errors[Key]:
+def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[Key]:
     """Make a change. Returns the error for each key; None where the cluster has accepted the new value.
 
     Raises Failure: the user says no, the plan is out of date, or a request has failed for all keys.
@@ -63,7 +87,7 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Error
     if change.undoes is None:
         contradictions = find_contradictions(resources, change.former, change.topic_ids or {})
         warn_of_contradictions(resources, contradictions, "An undo will restore what the broker reports now.")
-    if prompt is not None:
+    if isinstance(prompt, Prompt):
         confirmation.confirm(prompt)
     # The prompt of a protected context may wait as long as any other.
     resources.approve()
@@ -72,7 +96,8 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Error
     if not new:
         return skipped
     former = {**change.former, **current}
-    recorder = Recorder(resources, change.action, change.topic_ids or {}, change.undoes)
+    action = change.action if isinstance(change.action, str) else None
+    recorder = Recorder(resources, action, change.topic_ids or {}, change.undoes)
     recorder.write_intention(former, new)
     delivery = Delivery(resources, former, new)
     try:
@@ -84,8 +109,12 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | None = None) -> Error
     if overwritten := [key for key in _changed_keys(change, current) if key in delivery.possibly_made]:
         names = _names(resources, overwritten)
         print_message(f"Somebody else had just changed {names}. This command overwrote that change.")
-    if resources.journal and change.action and not recorder.entry and delivery.possibly_made - former.keys():
-        print_message("The previous values could not be read, so this change cannot be undone.")
+    if action is not None:
+        options.report_journal_entry(recorder.entry)
+        if recorder.is_empty and delivery.possibly_made - former.keys():
+            print_message("The previous values could not be read, so this change cannot be undone.")
+        elif recorder.is_empty and delivery.outcome == DONE and not change.undoes and options.is_short_form():
+            print_message(NO_ENTRY_NOTE)
     return {**skipped, **delivery.results()}
 
 

@@ -4,11 +4,15 @@ The folders are in $XDG_STATE_HOME/kcli-kafka/journal/. An entry is named after 
 are several in the same second, of whichever tools. It is written completely before a request is sent to the cluster,
 and its outcome is added afterwards. Only its owner may read it.
 
+Entries are ordered by their last activity. For a run that has continued after a later entry was written, an empty
+file ID@TIME records that, where TIME has the form of an id. So the order is known without reading any file.
+
 A program that runs kcli learns of new entries from the file that $KCLI_JOURNAL_RECEIPTS names: each adds `TOOL ID`.
 """
 
 import json
 import os
+import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -22,8 +26,8 @@ from kcli.files import atomic_writes, documents, user_folders
 from kcli.printing import print_message
 
 SUFFIX = ".json"
+ACTIVE_AT = "@"
 STAMP_LENGTH = len("20260131-120000")
-MAX_SAME_SECOND = 1000
 OWNER_ONLY_FOLDER = 0o700
 RECEIPTS = "KCLI_JOURNAL_RECEIPTS"
 UNDO = "undo"  # the action of an entry that has undone another one
@@ -63,10 +67,11 @@ EntryType = TypeVar("EntryType", bound=Entry)
 class ChangeEntry(NamedTuple):
     """The entry of most tools: the values before and after the change, in the tool's own format.
 
-    new        None in the entries of early releases
-    outcome    earlier releases wrote none, and removed the entry of a change that had failed
-    topic_ids  by name; earlier releases wrote none
-    details    further fields of the tool
+    new         None in the entries of early releases
+    outcome     earlier releases wrote none, and removed the entry of a change that had failed
+    topic_ids   by name; earlier releases wrote none
+    is_partial  whether this is an undo that could not restore everything
+    details     further fields of the tool
     """
 
     id: str
@@ -78,6 +83,7 @@ class ChangeEntry(NamedTuple):
     undoes: str | None = None
     outcome: str = DONE
     topic_ids: Mapping[str, str] = {}
+    is_partial: bool = False
     details: Mapping[str, Any] = {}
 
 
@@ -158,6 +164,18 @@ class Journal(Generic[EntryType]):
             return  # another call has repeated the change meanwhile, and replaced its entry
         except ValueError:
             print_message(f"{self._path(entry)} is corrupt, so its outcome cannot be recorded.")
+        except OSError as error:
+            self._warn(error)
+
+    def mark_active(self, entry: str) -> None:
+        """Make an entry the newest one, for a run that is resumed or has taken long. Errors are only reported."""
+        try:
+            with atomic_writes.lock_folder(self.folder):
+                previous = last_activities(self.tool).get(entry)
+                if previous is not None and previous != _last_activity_of_any_tool():
+                    os.close(os.open(self._marker_path(entry, _next_id()), os.O_CREAT, atomic_writes.OWNER_ONLY))
+                    if previous != entry:
+                        os.remove(self._marker_path(entry, previous))
         except OSError as error:
             self._warn(error)
 
@@ -268,26 +286,63 @@ class Journal(Generic[EntryType]):
     def _path(self, entry: str) -> str:
         return entry_path(self.tool, entry)
 
+    def _marker_path(self, entry: str, activity: str) -> str:
+        return os.path.join(self.folder, f"{entry}{ACTIVE_AT}{activity}")
+
     def _new_file(self, text: str) -> str:
-        stamp = time.strftime("%Y%m%d-%H%M%S", time.gmtime())
         with atomic_writes.lock_folder(self.folder):
             # Earlier releases let everybody read their entries. Some file systems have no permissions.
             with suppress(OSError):
                 os.chmod(self.folder, OWNER_ONLY_FOLDER)
-            tools = os.listdir(os.path.dirname(self.folder))
-            for number in range(1, MAX_SAME_SECOND):
-                entry = stamp if number == 1 else f"{stamp}-{number}"
-                if not any(os.path.lexists(entry_path(tool, entry)) for tool in tools):
-                    atomic_writes.replace_file(self._path(entry), text, secret=True)
-                    return entry
-        raise OSError(0, "too many entries were created in the same second")
+            entry = _next_id()
+            atomic_writes.replace_file(self._path(entry), text, secret=True)
+            return entry
 
     def _warn(self, error: OSError) -> None:
         print_message(f"The journal in {self.folder} cannot be written: {error.strerror}.")
 
 
-def _folder(tool: str) -> str:
+def _folder(tool: str = "") -> str:
     return os.path.join(user_folders.state_folder(), "journal", tool)
+
+
+def _times_of_all_tools() -> Iterator[str]:
+    """The ids and the later activities in all journals that this user can list."""
+    for tool in os.listdir(_folder()):
+        with suppress(OSError):
+            for name in os.listdir(_folder(tool)):
+                if name.endswith(SUFFIX) or ACTIVE_AT in name:
+                    yield name.removesuffix(SUFFIX).rpartition(ACTIVE_AT)[2]
+
+
+def _last_activity_of_any_tool() -> str:
+    return max(_times_of_all_tools(), key=_quick_order)
+
+
+def _next_id() -> str:
+    """The present time, with a number that is higher than any that this second has so far."""
+    stamp = _stamp()
+    numbers = [entry_order(other)[1] for other in _times_of_all_tools() if other.startswith(stamp)]
+    return f"{stamp}-{max(numbers) + 1}" if numbers else stamp
+
+
+def _stamp(seconds: float | None = None) -> str:
+    """A time since the epoch, by default the present, as an id without a number."""
+    return time.strftime("%Y%m%d-%H%M%S", time.gmtime(seconds))
+
+
+def _quick_order(entry: str) -> tuple[str, int, str]:
+    """The order of `entry_order`, without parsing thousands of ids: within a second, a longer number is a later one."""
+    return entry[:STAMP_LENGTH], len(entry), entry
+
+
+def last_write(tool: str) -> str:
+    """When a directory that cannot be listed was last written to, as the last possible id of that second."""
+    try:
+        seconds = os.stat(_folder(tool)).st_mtime
+    except OSError:
+        seconds = None
+    return f"{_stamp(seconds)}-{sys.maxsize}"
 
 
 def entry_path(tool: str, entry: str) -> str:
@@ -297,16 +352,23 @@ def entry_path(tool: str, entry: str) -> str:
 
 def entry_ids(tool: str) -> list[str]:
     """The ids of a tool's files, the newest first, without looking into any. Raises Failure."""
+    return [*last_activities(tool)]
+
+
+def last_activities(tool: str) -> dict[str, str]:
+    """As `entry_ids`, each with the time of its last activity in the form of an id. Raises Failure."""
     folder = _folder(tool)
     try:
         names = os.listdir(folder)
     except FileNotFoundError:
-        return []
+        return {}
     except OSError as error:
         raise Failure(f"Cannot read {folder}: {error.strerror}") from error
-    ids = [name.removesuffix(SUFFIX) for name in names if name.endswith(SUFFIX)]
-    # The order of `entry_order`, without parsing thousands of ids: within a second, a longer number is a later one.
-    return sorted(ids, key=lambda entry: (entry[:STAMP_LENGTH], len(entry), entry), reverse=True)
+    activities = {entry: entry for name in names if (entry := name.removesuffix(SUFFIX)) != name}
+    for entry, _, activity in (name.partition(ACTIVE_AT) for name in names if ACTIVE_AT in name):
+        if entry in activities:
+            activities[entry] = max(activities[entry], activity, key=_quick_order)
+    return dict(sorted(activities.items(), key=lambda item: _quick_order(item[1]), reverse=True))
 
 
 def is_written(tool: str, entry: str) -> bool:

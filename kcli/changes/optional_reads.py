@@ -4,10 +4,14 @@ from collections.abc import Callable
 from typing import TypeVar, final
 
 from kcli.changes import outcomes
+from kcli.client.admin import Admin
 from kcli.client.transport import request_trace
-from kcli.errors import Failure
+from kcli.errors import ClusterChanged, Failure
+from kcli_protocol.errors import Rejected
 
 Result = TypeVar("Result")
+# A read for a preview waits so long for a broker.
+PREVIEW_TIMEOUT_MS = 5000
 
 
 @final
@@ -35,3 +39,16 @@ def if_allowed(
         if not is_rejection(failure):
             raise
         return Unknown(failure)
+
+
+def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
+    """The result of a read for a preview; Unknown if it fails for any reason, or takes too long."""
+    try:
+        with request_trace.optional_requests(), admin.within(PREVIEW_TIMEOUT_MS):
+            return read()
+    except ClusterChanged:
+        raise
+    except Failure as failure:
+        return Unknown(failure)
+    except Rejected as corrupt_batch:
+        return Unknown(Failure(str(corrupt_batch)))

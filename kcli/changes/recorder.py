@@ -32,6 +32,11 @@ class Recorder(Generic[Key, Value]):
         self._add_entry: Callable[..., str | None] | None = None
         self.entry: str | None = None
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether there is no entry because there was nothing to record, and not because of a write error."""
+        return self.entry is None and self._add_entry is not None
+
     def write_intention(self, former: Mapping[Key, Value], new: Mapping[Key, Value]) -> None:
         resources = self._resources
         journal = self._resources.journal

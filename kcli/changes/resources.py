@@ -91,6 +91,10 @@ class Resources(ABC, Generic[Key, Value]):
         """The former and the new values that an entry has of these resources."""
         return {}, {}
 
+    def irreversible_parts(self, entry: ChangeEntry) -> list[str]:
+        """A line for each thing that the change of an entry has done, and that its previous values do not restore."""
+        return []
+
     def read_if_allowed(self, keys: Collection[Key]) -> Mapping[Key, Value]:
         """As `read`, for a change that does not need the values: a rejected read leaves all keys out."""
         values = if_allowed(lambda: self.read(keys), self.is_rejection) if keys else {}

@@ -1,35 +1,45 @@
-"""An undo is a change whose new values are the former ones of an entry."""
+"""An undo is a change whose new values are the former ones of an entry.
 
-from collections.abc import Collection, Mapping
-from typing import Generic, NamedTuple
+It ends with a comparison: the restored values are read back, and whatever else is not as it was is listed.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any, Generic, NamedTuple
 
 from kcli.changes import change_history
 from kcli.changes.contradictions import find_contradictions, warn_of_contradictions
-from kcli.changes.execution import Change, carry_out
-from kcli.changes.journal import UNDO, ChangeEntry
+from kcli.changes.execution import Change, NoPrompt, carry_out
+from kcli.changes.journal import UNDO, ChangeEntry, Journal
 from kcli.changes.outcomes import DONE, UNKNOWN
 from kcli.changes.resources import Errors, Key, Resources, TopicIds, Value, replaced_topics
 from kcli.client.model import ZERO_ID
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import Refused, few_of
+from kcli.errors import Refused, few_lines, few_of
 from kcli.printing import print_message
+
+# A list of differences has at most so many lines.
+MAX_DIFFERENCES = 20
+WILL_DIFFER = "The undo cannot restore:"
+DIFFERS = "Not as it was before the change:"
 
 
 class Undo(NamedTuple, Generic[Key, Value]):
     """The plan of an undo.
 
-    change    restores all values of the entry, also those that a read shows as restored already
-    skipped   the errors of the resources whose topics were deleted or replaced since
-    pending   the keys that may not have their previous values: according to a read, or to the journal
+    change       restores all values of the entry, also those that a read shows as restored already
+    skipped      the errors of the resources whose topics were deleted or replaced since
+    pending      the keys that may not have their previous values: according to a read, or to the journal
+    differences  what else the change has done, which no undo can revert
     """
 
     entry: ChangeEntry
     change: Change[Key, Value]
     skipped: Mapping[Key, Refused]
     pending: Collection[Key]
+    differences: Sequence[str]
 
 
-def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry) -> Undo[Key, Value]:
+def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry, *, dry_run: bool) -> Undo[Key, Value]:
     """Read what an entry has changed, and warn of what has happened to it since. Raises Failure."""
     former, new = resources.from_entry(entry)
     ids, replaced = _check_topics(resources, entry, resources.topics(former))
@@ -46,16 +56,48 @@ def plan_undo(resources: Resources[Key, Value], entry: ChangeEntry) -> Undo[Key,
     if resources.journal is not None and entry.outcome == UNKNOWN and has_taken_effect:
         resources.journal.complete(entry.id, outcome=DONE)
     change = Change(resources, current, restored, UNDO, ids, is_derived=True, undoes=entry.id)
-    return Undo(entry, change, skipped, {key for key in restored if key not in at_former or key in unreported})
+    pending = {key for key in restored if key not in at_former or key in unreported}
+    differences = resources.irreversible_parts(entry)
+    if dry_run:
+        print_differences(WILL_DIFFER, differences)
+    return Undo(entry, change, skipped, pending, differences)
 
 
-def carry_out_undo(undo: Undo[Key, Value], prompt: Prompt | None) -> Errors[Key]:
+def carry_out_undo(undo: Undo[Key, Value], prompt: Prompt) -> Errors[Key]:
     """As `carry_out`. There is nothing to confirm if all values are restored already."""
-    errors = carry_out(undo.change, prompt if undo.pending else None)
-    journal = undo.change.resources.journal
-    if journal is not None and errors and not any(errors.values()):
-        change_history.settle_undo(journal, undo.entry)
+    resources = undo.change.resources
+    prompt = prompt._replace(lines=[*difference_lines(WILL_DIFFER, undo.differences), *prompt.lines])
+    errors = carry_out(undo.change, prompt if undo.pending else NoPrompt.NO_LOSS)
+    if resources.journal is not None:
+        if errors and not any(errors.values()):
+            change_history.settle_undo(resources.journal, undo.entry)
+        former, _ = resources.from_entry(undo.entry)
+        # The tool reports what it has skipped, together with the errors of the cluster.
+        if any(former[key] is not None for key in undo.skipped):
+            mark_as_partial(resources.journal, resources.entry)
+        finish_undo(resources.journal, resources.entry, undo.differences)
     return errors
+
+
+def finish_undo(journal: Journal[Any], undo_entry: str | None, differences: Sequence[str]) -> None:
+    """List what is not as it was before the reverted change, which `history` then shows as partly undone."""
+    print_differences(DIFFERS, differences)
+    if differences:
+        mark_as_partial(journal, undo_entry)
+
+
+def mark_as_partial(journal: Journal[Any], undo_entry: str | None) -> None:
+    if undo_entry is not None:
+        journal.complete(undo_entry, is_partial=True)
+
+
+def print_differences(heading: str, differences: Sequence[str]) -> None:
+    for line in difference_lines(heading, differences):
+        print_message(line)
+
+
+def difference_lines(heading: str, differences: Sequence[str]) -> list[str]:
+    return [heading, *(f"  {line}" for line in few_lines(differences, MAX_DIFFERENCES))] if differences else []
 
 
 def _check_topics(

@@ -90,6 +90,8 @@ __all__ = [
 
 # The key in click's context for the reports that are returned instead of printed.
 REPORTS = "kcli.reports"
+# The key of the journal entry that the running command has written.
+JOURNAL_ENTRY = "kcli.journal_entry"
 # A command that is run for its report gets these options as they were typed.
 PASSED_ON = ("bootstrap-server", "command-config", "output")
 
@@ -117,7 +119,10 @@ def output(body: Callable[..., Report]) -> Body:
         elif output == "text":
             print_result(report.text, nl=False, alarms=report.alarms)
         else:
-            text = _serialize(report.data, output)
+            data = report.data
+            if JOURNAL_ENTRY in context.meta and isinstance(data, dict):
+                data = {**data, "journal": context.meta[JOURNAL_ENTRY]}
+            text = _serialize(data, output)
             print_result(printable_json(text) if output == "json" and sys.stdout.isatty() else text, nl=False)
         for failure in report.failures:
             print_message(failure)
@@ -128,6 +133,12 @@ def output(body: Callable[..., Report]) -> Body:
     choice = click.Choice(["text", "json", "yaml"])
     option = click.option("--output", type=choice, default="text", help="The output format. Default: text.")
     return option(print_report)
+
+
+def report_journal_entry(entry: str | None) -> None:
+    """Add the field `journal` to the data of the running command: the id for `kcli undo`, or None without an entry."""
+    if context := click.get_current_context(silent=True):
+        context.meta[JOURNAL_ENTRY] = entry
 
 
 def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> Report:

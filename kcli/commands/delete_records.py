@@ -10,7 +10,8 @@ from typing import NamedTuple
 
 import click
 
-from kcli.changes.execution import Change, carry_out
+from kcli.changes.effects import usage
+from kcli.changes.execution import Change, NoEntry, NoPrompt, carry_out
 from kcli.changes.resources import ClusterResources, Errors, topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
@@ -23,7 +24,6 @@ from kcli.files import documents
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.spelling import did_you_mean
-from kcli.topics import usage
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan import offsets as plan
 from kcli.topics.render import offsets as render
@@ -40,6 +40,8 @@ EXAMPLES = """
 """
 MAX_SUGGESTIONS = 5
 POLICY = "cleanup.policy"
+# After these errors in a preview, the deletion fails, too. After any other one, it may delete records.
+CERTAIN_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.OFFSET_OUT_OF_RANGE, ErrorCode.POLICY_VIOLATION)
 WITHOUT_FILE = ("topic", "before", "before-offset", "partition")
 
 
@@ -136,17 +138,20 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
             bool(failed),
             advice="\n".join([*(_consumers(admin, deletions) if sys.stderr.isatty() else ()), *losses]),
         )
-    prompt = Prompt(losses, "Delete the records?", yes, is_required=True) if losses else None
+    question = "Delete the records?" if losses else "Delete these records?"
+    prompt = Prompt(losses, question, yes, is_required=True) if losses else NoPrompt.UNATTENDED
     if not yes and confirmation.is_interactive():
         deletions, failed = _preview(admin, offsets)
         # "All records" are those that the prompt has counted, not those that arrive while it waits.
         offsets |= {deletion.partition: deletion.until for deletion in deletions if offsets[deletion.partition] < 0}
-        if losses or any(deletion.until > deletion.start for deletion in deletions) or (typed.topic and failed):
+        is_unknown = any(typed.topic or error.code not in CERTAIN_ERRORS for error in failed.values())
+        prompt = NoPrompt.NO_LOSS
+        if losses or is_unknown or any(deletion.until > deletion.start for deletion in deletions):
             *partitions, total = render.deletion_preview(deletions, failed)
             lines = [*(() if losses else partitions), *losses, *_consumers(admin, deletions), total]
-            prompt = Prompt(lines, prompt.question if prompt else "Delete these records?", yes)
+            prompt = Prompt(lines, question, yes)
     starts = _LogStarts(admin)
-    errors = carry_out(Change(starts, {}, offsets, topic_ids=ids), prompt)
+    errors = carry_out(Change(starts, {}, offsets, NoEntry.IRREVERSIBLE, ids), prompt)
     answers = {key: errors[key] or starts.offsets[key] for key in offsets}
     refused = {key: answer for key, answer in answers.items() if isinstance(answer, Refused)}
     data = render.deleted_data(answers, (), dry_run=False)
@@ -155,7 +160,7 @@ def command(admin: Admin, typed: OffsetOptions, dry_run: bool, yes: bool) -> Rep
 
 def _consumers(admin: Admin, deletions: Sequence[RecordDeletion]) -> list[str]:
     topics = {deletion.partition.topic for deletion in deletions if deletion.until > deletion.start}
-    return usage.consumer_lines(admin, topics) if topics else []
+    return usage.consumer_lines(admin, topics)
 
 
 def _offsets_in_file(path: str) -> dict[TopicPartition, int]:

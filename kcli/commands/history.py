@@ -74,11 +74,15 @@ def _table(changes: list[ToolChange]) -> str:
             change.id,
             *[(change.entry.cluster_id or "unknown")[:CLUSTER_ID_LENGTH]] * has_clusters,
             change.tool,
-            f"{change.summary} (undone)" if change.is_undone else change.summary,
+            change.summary + _undo_note(change),
         ]
         for change in changes
     ]
     return table_text(headings, cells)
+
+
+def _undo_note(change: ToolChange) -> str:
+    return " (partly undone)" if change.is_partly_undone else " (undone)" if change.is_undone else ""
 
 
 def _data(change: ToolChange) -> dict[str, object]:
@@ -91,5 +95,6 @@ def _data(change: ToolChange) -> dict[str, object]:
         "summary": change.summary,
         "undoes": change.entry.undoes,
         "undone": change.is_undone,
+        "partlyUndone": change.is_partly_undone,
         "outcome": outcome_of(change.entry.outcome),
     }

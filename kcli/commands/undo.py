@@ -22,7 +22,7 @@ SEE_HISTORY = "See 'kcli history'."
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
-@change_history.undo_parameters(lambda: [entry_id for _, entry_id in all_changes.entry_ids()])
+@change_history.undo_parameters(lambda: [entry_id for _, entry_id in all_changes.entry_ids() if entry_id])
 @options.connection(opened=False)
 @options.output
 def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool) -> Report:

@@ -5,9 +5,9 @@ from typing import TypeVar
 
 from kcli.changes.execution import Change
 from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
-from kcli.changes.resources import ClusterResources, Errors, Value
+from kcli.changes.resources import ClusterResources, Errors, TopicIds, Value
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import ZERO_ID, TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.errors import Refused
 from kcli.groups.render import resets as render
@@ -101,6 +101,16 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
         self, entry: ChangeEntry
     ) -> tuple[Mapping[GroupPartition, CommittedOffset | None], Mapping[GroupPartition, CommittedOffset | None]]:
         return flattened(render.parse_offset_rows(entry.former)), flattened(render.parse_offset_rows(entry.new or ()))
+
+    def irreversible_parts(self, entry: ChangeEntry) -> list[str]:
+        """The entry of a Streams application has the internal topics that were about to be deleted."""
+        deleted: TopicIds = entry.details.get("deleted_topics", {})
+        current = self.read_topic_ids(deleted) if deleted else {}
+        return [
+            f"the internal topic {name}, which was deleted with its records"
+            for name, topic_id in deleted.items()
+            if current is None or topic_id == ZERO_ID or current.get(name) != topic_id
+        ]
 
 
 class GroupDeletion(ClusterResources[str, Offsets]):

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from kcli.changes.execution import Change, carry_out
+from kcli.changes.execution import Change, NoPrompt, carry_out
 from kcli.changes.resources import TopicIds
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -36,7 +36,7 @@ def plan_commit(
     return Change(CommittedOffsets(admin), former, new, "reset-offsets", topic_ids, is_derived=is_relative)
 
 
-def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | None) -> tuple[Resets, tuple[str, ...]]:
+def commit_resets(change: OffsetChange, resets: Resets, prompt: Prompt | NoPrompt) -> tuple[Resets, tuple[str, ...]]:
     """Carry out the change for these resets. Returns the committed ones, and a line for each error."""
     errors = carry_out(change, prompt)
     committed = {

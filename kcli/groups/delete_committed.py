@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kcli.changes.execution import carry_out
+from kcli.changes.execution import NoPrompt, carry_out
 from kcli.changes.journal import Document
 from kcli.changes.resources import Errors, topic_ids
 from kcli.client.admin import Admin
@@ -65,7 +65,7 @@ def delete_offsets(
     former = {(name, key): committed.get(key) for key in partitions}
     change = OffsetChange(_OffsetDeletion(admin), former, dict.fromkeys(former), "delete-offsets", ids)
     try:
-        answers = by_group(carry_out(change)).get(name, {})
+        answers = by_group(carry_out(change, NoPrompt.NO_LOSS)).get(name, {})
     except Refused as refused:
         group_error = refused
     failed = {key: error for key, answer in answers.items() if (error := group_error or answer)}

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from kcli.changes.undo import finish_undo
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection, sasl
 from kcli.client.model import ConfigResource
@@ -22,6 +23,7 @@ from kcli.manifests.model import USERS, Edits, Manifest, Plan, Resource, State
 from kcli.manifests.notation import names
 from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
+from kcli.manifests.plan.undo import NOT_RESTORED
 from kcli.printing import is_text_output, print_message
 from kcli.reassignments.batches import ApplyOptions
 from kcli.report import Report
@@ -138,6 +140,7 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
     if plan.changes:
         _show(text, mode)
         _confirm(plan, target, mode)
+        preview.require_same_losses(target.admin, plan)
         text = ""
     with journal.only_run(target.cluster_id):
         continued = journal.unfinished_run(target.cluster_id, job.task)
@@ -145,6 +148,9 @@ def carry_out(target: Target, job: Job, mode: Mode) -> Report:
             print_message(f"Resuming the unfinished run {continued.id}.")
         recorder = Recorder(target.cluster_id, job.task, continued)
         result = Execution(target.admin, plan, recorder, mode.moves).run(job.credentials, job.expected)
+    if job.task.undoes and plan.changes and not result.failures:
+        # The notes of an undo's plan are what it leaves different.
+        finish_undo(journal.JOURNAL, result.entry, [note.removeprefix(NOT_RESTORED) for note in plan.notes])
     return _report(result, plan, text, data)
 
 

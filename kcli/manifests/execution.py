@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
+from kcli.changes.effects.record_counts import count_records
 from kcli.changes.execution import READ_BACK_S, Delivery, pauses, warn_of_unreported
 from kcli.changes.outcomes import UNKNOWN
 from kcli.changes.resources import ClusterResources, Errors
@@ -23,7 +24,6 @@ from kcli.manifests.plan import diff, undo
 from kcli.printing import print_message
 from kcli.reassignments.batches import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
-from kcli.topics.record_counts import count_records_before
 from kcli_protocol.special_timestamps import LATEST
 
 # A batch has about this many values. The client cuts it into requests that controllers accept.
@@ -162,8 +162,8 @@ class Execution:
         """The user has agreed to delete these topics because they had no records."""
         deletions = (change for change in changes if change.step == Step.DELETE_TOPICS)
         empty = [change.resource.name for change in deletions if self._plan.costs[change.key].records == 0]
-        counts = count_records_before(self._admin, dict.fromkeys(empty, LATEST)) if empty else {}
-        return [f"topic {name} was empty but may now contain records" for name in empty if counts.get(name) != 0]
+        counts = count_records(self._admin, dict.fromkeys(empty, LATEST))
+        return [f"topic {name} was empty but may now contain records" for name in empty if counts[name] != 0]
 
     def _move(self, changes: Sequence[Change]) -> None:
         report = replicas.move(self._admin, changes, self._options)

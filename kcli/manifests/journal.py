@@ -35,8 +35,9 @@ STOPPED = "stopped"
 class Run(NamedTuple):
     """An entry of the journal.
 
-    goal     a digest that is the same for runs that continue one another
-    outcome  RUNNING, DONE or STOPPED; a run that was killed stays RUNNING
+    goal        a digest that is the same for runs that continue one another
+    outcome     RUNNING, DONE or STOPPED; a run that was killed stays RUNNING
+    is_partial  whether this is an undo that could not restore everything
     """
 
     id: str
@@ -48,6 +49,7 @@ class Run(NamedTuple):
     outcome: str
     record: Record
     undoes: str | None
+    is_partial: bool = False
 
 
 class Task(NamedTuple):
@@ -161,7 +163,7 @@ class Recorder:
         """Write changes that are about to be sent."""
         self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
         if self.entry is not None:
-            JOURNAL.complete(self.entry, outcome=RUNNING, changes=self._rows())
+            self._update(self.entry, RUNNING)
         elif self._is_writable:
             what, goal, files, undoes = self._task
             fields = {"files": [*files], "goal": goal, "undoes": undoes, "outcome": RUNNING}
@@ -174,6 +176,10 @@ class Recorder:
             (resource, field) for resource in state if resource.section == BROKERS for field in state[resource]
         )
         self._confirmed = self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
+
+    def _update(self, entry: str, outcome: str) -> None:
+        JOURNAL.complete(entry, outcome=outcome, changes=self._rows())
+        JOURNAL.mark_active(entry)
 
     def _rows(self) -> list[list[str | None]]:
         """As for brokers, a config that Kafka does not know is secret, unless the cluster reports its value."""
@@ -190,7 +196,7 @@ class Recorder:
 
     def finish(self, outcome: str) -> None:
         if self.entry is not None and self.record:
-            JOURNAL.complete(self.entry, outcome=outcome, changes=self._rows())
+            self._update(self.entry, outcome)
         else:
             JOURNAL.forget(self.entry)
             self.entry = None

@@ -8,6 +8,9 @@ from collections.abc import Callable, Collection, Mapping
 from enum import IntEnum
 from typing import NamedTuple
 
+from kcli.changes.effects.plan import Losses
+from kcli.client.model import ConfigResource
+
 TOPICS = "topics"
 ACLS = "acls"
 USERS = "users"
@@ -198,6 +201,7 @@ class Plan(NamedTuple):
     notes     what it leaves as it is, and why
     warnings  which clients may stop working
     inherited the values in effect for settings that a change sets for the first time
+    losses    what new configs do to records, as the costs show it
     """
 
     seen: State
@@ -209,3 +213,4 @@ class Plan(NamedTuple):
     warnings: tuple[str, ...] = ()
     costs: Mapping[tuple[Step, Resource], Cost] = {}
     inherited: Mapping[Resource, Values] = {}
+    losses: Mapping[ConfigResource, Losses] = {}

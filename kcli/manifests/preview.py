@@ -1,14 +1,16 @@
 """Find out what a plan will cost, whom it may lock out, and what the cluster would refuse. Nothing is changed."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
 from itertools import groupby
 
 from kcli.access import authorizer
+from kcli.changes.effects import retention, usage
+from kcli.changes.effects.plan import Losses
+from kcli.changes.effects.record_counts import count_records
+from kcli.changes.effects.retention import ConfigChanges
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource
-from kcli.clock import wall_clock_ms
 from kcli.errors import Failure, Refused
 from kcli.manifests import activity, render, replicas
 from kcli.manifests.kinds import KINDS, config_resource, title
@@ -21,13 +23,12 @@ from kcli.manifests.plan.access import Use
 from kcli.manifests.settings_catalog import catalog
 from kcli.reassignments.plan.preview import copy_warnings, preview
 from kcli.topics.plan import internal_topics
-from kcli.topics.plan.retention import RETENTION
 from kcli.topics.plan.selection import MIN_ISR
-from kcli.topics.record_counts import count_records_before
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
 
 SETTINGS_STEPS = (Step.TOPIC_SETTINGS, Step.GROUP_SETTINGS)
+RETENTION_STEPS = (Step.TOPIC_SETTINGS, Step.BROKER_SETTINGS)
 DISRUPTIVE_STEPS = (Step.ADD_PARTITIONS, Step.DELETE_TOPICS)
 # The controller knows more than the broker that was read: the plan is outdated.
 OUTDATED = (ErrorCode.TOPIC_ALREADY_EXISTS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_PARTITIONS)
@@ -37,6 +38,15 @@ Costs = dict[tuple[Step, Resource], Cost]
 def with_effects(admin: Admin, plan: Plan, principal: str | None) -> Plan:
     """The plan with costs and warnings, by requests that only read. `principal` is this command's, if it is known."""
     return _Preview(admin, plan).complete(principal)
+
+
+def require_same_losses(admin: Admin, plan: Plan) -> None:
+    """After a prompt, check that new configs delete no more records than the plan has shown. Raises Setup."""
+    retention.require_same_losses(admin, _config_changes(plan), plan.losses)
+
+
+def _config_changes(plan: Plan) -> ConfigChanges:
+    return {config_resource(change.resource): change.new for change in plan.changes if change.step in RETENTION_STEPS}
 
 
 def with_validation(admin: Admin, plan: Plan) -> tuple[Plan, bool]:
@@ -60,14 +70,21 @@ class _Preview:
 
     def complete(self, principal: str | None) -> Plan:
         inherited = self._inherited()
-        all_costs = self._retention_costs(inherited) | self._replica_costs(inherited) | self._disruption_costs()
-        all_costs |= {change.key: costs.of_broker_settings(change) for change in self._changes(Step.BROKER_SETTINGS)}
+        losses = retention.find_losses(self._admin, _config_changes(self._plan))
+        all_costs = self._replica_costs(inherited) | self._disruption_costs()
+        for change in self._changes(*RETENTION_STEPS):
+            of_change = losses.get(config_resource(change.resource), Losses())
+            all_costs[change.key] = costs.of_losses(of_change, names_topics=change.step == Step.BROKER_SETTINGS)
         self._warnings += [*self._access_warnings(), *access.own_losses(principal, self._plan.changes)]
         self._warnings += access.unseen_losses(self._plan.seen, self._plan.changes)
         self._refuse_partitions_of_moving_topics()
         self._refuse_harm_to_internal_topics()
         return self._plan._replace(
-            costs=all_costs, inherited=inherited, warnings=tuple(self._warnings), refusals=tuple(self._refusals)
+            costs=all_costs,
+            inherited=inherited,
+            losses=losses,
+            warnings=tuple(self._warnings),
+            refusals=tuple(self._refusals),
         )
 
     def _changes(self, *steps: Step) -> list[Change]:
@@ -77,7 +94,7 @@ class _Preview:
         """The values in effect now for the settings that change, and for those that their effects depend on."""
         changes = self._changes(*SETTINGS_STEPS, *replicas.STEPS)
         resources = {config_resource(change.resource): change.resource for change in changes}
-        names = sorted({*RETENTION, MIN_ISR, *(name for change in changes for name in change.new)} - {REPLICAS})
+        names = sorted({MIN_ISR, *(name for change in changes for name in change.new)} - {REPLICAS})
         responses = self._admin.describe_configs([*resources], names) if resources else {}
         state = dict[Resource, dict[str, str]]()
         for key, settings in responses.items():
@@ -89,32 +106,6 @@ class _Preview:
                         exact = values.exact_setting(name, value, catalog().types[resource.section].get(name))
                         state.setdefault(resource, {})[name] = exact
         return state
-
-    @cached_property
-    def _broker_retention(self) -> Mapping[str, str]:
-        """What topics get that have no retention settings; empty if the brokers do not tell."""
-        broker = ConfigResource("broker", str(self._admin.describe_cluster().brokers[0].id))
-        settings = self._admin.describe_configs([broker], costs.BROKER_RETENTION)[broker]
-        return {} if isinstance(settings, Refused) else costs.default_retention(settings)
-
-    def _retention_costs(self, inherited: State) -> Costs:
-        losses = {}
-        for change in self._changes(Step.TOPIC_SETTINGS):
-            is_removed = any(change.new.get(name, name) is None for name in RETENTION)
-            defaults = self._broker_retention if is_removed else {}
-            if loss := costs.retention_loss(change, inherited.get(change.resource, {}), defaults):
-                losses[change.key] = loss
-        now = wall_clock_ms()
-        ages = {key[1].name: loss.limits.ms for key, loss in losses.items()}
-        counts = self._count({topic: max(now - age, 0) for topic, age in ages.items() if age is not None})
-        return {key: costs.of_retention(loss, counts.get(key[1].name)) for key, loss in losses.items()}
-
-    def _count(self, times_ms: Mapping[str, int]) -> Mapping[str, int]:
-        """Topics whose records cannot be counted are left out; the plan says that their number is unknown."""
-        try:
-            return count_records_before(self._admin, times_ms) if times_ms else {}
-        except Failure:
-            return {}
 
     def _replica_costs(self, inherited: State) -> Costs:
         changes = self._changes(*replicas.STEPS)
@@ -163,7 +154,9 @@ class _Preview:
         for use in self._group_uses if changes else ():
             if use.group is not None:
                 readers.setdefault(use.name, set()).add(use.group)
-        counts = self._count({change.resource.name: LATEST for change in self._changes(Step.DELETE_TOPICS)})
+        counts = count_records(
+            self._admin, {change.resource.name: LATEST for change in self._changes(Step.DELETE_TOPICS)}
+        )
         return {
             change.key: costs.of_disruption(change, counts.get(name), sorted(readers.get(name, ())))
             for change in changes
@@ -173,6 +166,8 @@ class _Preview:
     @cached_property
     def _group_uses(self) -> Sequence[Use]:
         try:
+            if not usage.lists_all_groups(self._admin):
+                self._warnings.append("Groups that this user cannot see may be affected.")
             return activity.group_uses(self._admin)
         except Failure as failure:
             self._warnings.append(f"Could not determine the affected groups: {failure.message}")

@@ -1,12 +1,13 @@
 """Topics as the resources of a change: created, deleted, or given more partitions. The key is a topic's name."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import TypedDict
+from typing import Any, TypedDict
 
-from kcli.changes.execution import Change, carry_out
+from kcli.changes.effects.deletion import DeletionPreview, preview_deletion
+from kcli.changes.execution import Change, NoEntry, NoPrompt, carry_out
 from kcli.changes.journal import Document, journal_of_changes
 from kcli.changes.optional_reads import Unknown, if_allowed
-from kcli.changes.resources import ClusterResources, Errors, Value
+from kcli.changes.resources import ClusterResources, Errors, Resources, Value
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, ConfigResource, CreatedTopic, NewTopic, Topic
 from kcli.errors import Refused
@@ -98,6 +99,22 @@ class TopicCreation(_Topics[bool]):
         )
 
 
+class TopicRestoration(TopicCreation):
+    """Creates deleted topics again. `taken` has the names that the controller has rejected because they are in use."""
+
+    def __init__(self, admin: Admin, topics: Iterable[NewTopic]) -> None:
+        super().__init__(admin, topics)
+        self.taken = set[str]()
+
+    def send(self, values: Mapping[str, bool]) -> Errors[str]:
+        errors = super().send(values)
+        self.taken = {name for name, error in errors.items() if error and error.code == ErrorCode.TOPIC_ALREADY_EXISTS}
+        return {name: error for name, error in errors.items() if name not in self.taken}
+
+    def to_entry(self, former: Mapping[str, bool], new: Mapping[str, bool]) -> Document | None:
+        return super().to_entry(former, {name: True for name in new if name not in self.taken})
+
+
 class TopicDeletion(_Topics[RecordedTopic | None]):
     """The value is what an undo needs to create a topic again; None if it is gone, or another one has its name."""
 
@@ -107,7 +124,7 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         self._ids = {topic.name: topic.id for topic in topics}
         self._configs: dict[str, dict[str, str]] = {}  # as they were last reported
 
-    def plan(self, action: str | None, undoes: str | None = None) -> Change[str, RecordedTopic | None]:
+    def plan(self, action: str | NoEntry, undoes: str | None = None) -> Change[str, RecordedTopic | None]:
         former = self._with_configs(self._topics)
         return Change(self, former, dict.fromkeys(self._ids), action, self._ids, undoes=undoes)
 
@@ -116,17 +133,7 @@ class TopicDeletion(_Topics[RecordedTopic | None]):
         return {**dict.fromkeys(keys), **self._with_configs(topics)}
 
     def _with_configs(self, topics: Sequence[Topic]) -> dict[str, RecordedTopic | None]:
-        # A user may delete a topic without the permission to describe its configs.
-        resources = [ConfigResource("topic", topic.name) for topic in topics]
-        responses = if_allowed(lambda: self.admin.describe_configs(resources, defaults=())) if topics else {}
-        if not isinstance(responses, Unknown):
-            self._configs |= {
-                resource.name: {
-                    row.name: row.value for row in rows if row.source == OWN_CONFIG and row.value is not None
-                }
-                for resource, rows in responses.items()
-                if not isinstance(rows, Refused)
-            }
+        self._configs |= _read_overrides(self.admin, topics)
         return {topic.name: _recorded(topic, self._configs.get(topic.name)) for topic in topics}
 
     def is_unchanged(self, former: RecordedTopic | None, actual: RecordedTopic | None) -> bool:
@@ -176,20 +183,53 @@ class TopicGrowth(_Topics[int]):
         return {"former": before, "new": after} if rows else None
 
 
-def existing_topics(admin: Admin, names: Collection[str]) -> Sequence[Topic]:
-    """The topics for `delete_topics`, to be read before anything is shown or changed."""
-    topics = if_allowed(lambda: admin.describe_topics([*names])) if names else ()
-    return () if isinstance(topics, Unknown) else topics
+class StreamsTopics:
+    """The internal topics that a change of a Streams application deletes as its last step.
+
+    They are read before anything is shown or changed. `preview` is empty unless it `is_shown`.
+    """
+
+    def __init__(self, admin: Admin, names: Collection[str], *, is_shown: bool) -> None:
+        self._admin = admin
+        topics = if_allowed(lambda: admin.describe_topics([*names]) if names else ())
+        self._existing = () if isinstance(topics, Unknown) else topics
+        self.preview = preview_deletion(admin, [*names]) if is_shown else DeletionPreview()
+
+    def require_still_empty(self) -> None:
+        self.preview.require_still_empty(self._admin)
+
+    def delete(self, names: Collection[str], main_change: Resources[Any, Any]) -> dict[str, Refused]:
+        """Delete topics, and return the errors. They get an entry of their own only if the main change has none."""
+        topics = [topic for topic in self._existing if topic.name in names]
+        action: str | NoEntry = "delete"
+        if topics and main_change.journal is not None and main_change.entry is not None:
+            main_change.journal.complete(main_change.entry, deleted_topics={topic.name: topic.id for topic in topics})
+            action = NoEntry.PART_OF_ANOTHER
+        errors = dict(carry_out(TopicDeletion(self._admin, topics).plan(action), NoPrompt.CONFIRMED))
+        # Only the broker can say why the others could not be described.
+        if others := [name for name in names if name not in errors]:
+            errors |= self._admin.delete_topics(others)
+        return {name: error for name in names if (error := errors[name])}
 
 
-def delete_topics(admin: Admin, names: Collection[str], existing: Sequence[Topic]) -> dict[str, Refused]:
-    """Delete topics as the last step of another change, without an entry of their own. Returns the errors."""
-    topics = [topic for topic in existing if topic.name in names]
-    errors = dict(carry_out(TopicDeletion(admin, topics).plan(None)))
-    # Only the broker can say why the others could not be described.
-    if others := [name for name in names if name not in errors]:
-        errors |= admin.delete_topics(others)
-    return {name: error for name in names if (error := errors[name])}
+def read_layouts(admin: Admin, names: Collection[str]) -> dict[str, RecordedTopic]:
+    """The existing topics among these names, as an entry would record them. Raises Failure."""
+    topics = admin.describe_topics([*names])
+    overrides = _read_overrides(admin, topics)
+    return {topic.name: _recorded(topic, overrides.get(topic.name)) for topic in topics}
+
+
+def _read_overrides(admin: Admin, topics: Sequence[Topic]) -> dict[str, dict[str, str]]:
+    """The topics' own configs. A topic is left out if the user may not describe its configs."""
+    resources = [ConfigResource("topic", topic.name) for topic in topics]
+    responses = if_allowed(lambda: admin.describe_configs(resources, defaults=()) if topics else {})
+    if isinstance(responses, Unknown):
+        return {}
+    return {
+        resource.name: {row.name: row.value for row in rows if row.source == OWN_CONFIG and row.value is not None}
+        for resource, rows in responses.items()
+        if not isinstance(rows, Refused)
+    }
 
 
 def _recorded(topic: Topic, configs: Mapping[str, str] | None) -> RecordedTopic:

@@ -751,7 +751,7 @@ CHANGES = (
     ),
     GuardBug(
         name="compaction-loses-nothing",
-        file="kcli/topics/plan/retention.py",
+        file="kcli/changes/effects/plan.py",
         old='return "compact" in str(after',
         new='return False and "compact" in str(after',
         harm="compaction is turned on without a prompt",

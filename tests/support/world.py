@@ -120,6 +120,7 @@ class World(
         self.in_files: set[tuple[str, str]] = set()  # (broker, setting) of those that server.properties have
         self.defaults: dict[str, str] = {}
         self.refusals: dict[str, int] = {}
+        self.has_denied = False
         self.old = False
         self.voters: list[QuorumReplica] = []
         self.asked: list[str] = []
@@ -245,7 +246,7 @@ class World(
 
     def lacks_cluster_acls(self) -> bool:
         """A world denies a request only as Apache Kafka does: for want of an ACL."""
-        return True
+        return self.has_denied
 
     def unregister_broker(self, broker: int) -> None:
         self._called("unregister_broker")
@@ -280,6 +281,7 @@ class World(
     def _called(self, method: str) -> None:
         self.asked.append(method)
         if method in self.refusals:
+            self.has_denied |= self.refusals[method] == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
             raise Refused(self.refusals.pop(method))
 
     def _seen(self, topic: Topic) -> Topic:

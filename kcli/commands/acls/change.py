@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from kcli.access import authorizer
 from kcli.changes import change_history, journal
-from kcli.changes.execution import Change, carry_out, raise_first_error
+from kcli.changes.execution import Change, NoPrompt, carry_out, raise_first_error
 from kcli.changes.journal import UNDO, ChangeEntry, Document
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.changes.undo import carry_out_undo, plan_undo
@@ -39,7 +39,7 @@ def add(admin: Admin, requested: Sequence[Acl], *, dry_run: bool) -> Report:
         return Report(render.existing(old) + render.outlook("added", plan.by_pattern(new)), data)
     text = render.existing(old) + render.adding(plan.by_pattern(new))
     try:
-        errors = carry_out(Change(acls, exists, dict.fromkeys(requested, True), "add"))
+        errors = carry_out(Change(acls, exists, dict.fromkeys(requested, True), "add"), NoPrompt.NO_LOSS)
         # Kafka's tool does not send the ACLs that exist, so it needs no permission to create them.
         raise_first_error({acl: error for acl, error in errors.items() if not (exists[acl] and _is_denied(error))})
     except Refused:
@@ -74,7 +74,8 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
     removals = plan.removals(requested)
     former = {removal: matching[removal] for removal in removals}
     if not dry_run:
-        raise_first_error(carry_out(Change(filters, former, dict.fromkeys(removals, frozenset[Acl]()), "remove")))
+        change = Change(filters, former, dict.fromkeys(removals, frozenset[Acl]()), "remove")
+        raise_first_error(carry_out(change, NoPrompt.UNATTENDED if force else NoPrompt.CONFIRMED))
     removed = filters.removed(former)
     if removals and not removed:
         print_message("There is no such ACL: nothing was removed.")
@@ -105,7 +106,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "added": [], "existing": [], "removed": []})
-    reverse = plan_undo(Acls(admin), change)
+    reverse = plan_undo(Acls(admin), change, dry_run=dry_run)
     restored = reverse.change.new
     to_add = [acl for acl, exists in restored.items() if exists and acl in reverse.pending]
     to_remove = [acl for acl, exists in restored.items() if not exists and acl in reverse.pending]

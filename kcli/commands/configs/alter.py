@@ -6,19 +6,19 @@ from contextlib import suppress
 
 from kcli.access.scram_credentials import new_credential
 from kcli.brokers import releases
-from kcli.changes.execution import Change, carry_out, raise_first_error
+from kcli.changes.execution import Change, NoPrompt, carry_out, raise_first_error
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.outcomes import is_rejection
-from kcli.changes.undo import carry_out_undo, plan_undo
+from kcli.changes.undo import Undo, carry_out_undo, plan_undo
 from kcli.client.admin import Admin, new_settings
 from kcli.client.connection import properties
 from kcli.client.model import ConfigResource, TopicListing
 from kcli.client.model.quotas import NewScram
-from kcli.command_line import confirmation, prompts
+from kcli.command_line import confirmation, options, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.configs import plan, render
-from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
-from kcli.commands.configs.losses import Losses, find_losses
+from kcli.commands.configs.entities import ConfigEntities
+from kcli.commands.configs.losses import LossPreview
 from kcli.commands.configs.resources import (
     ALTER,
     LOGGERS,
@@ -29,15 +29,14 @@ from kcli.commands.configs.resources import (
     Quotas,
     entities_of,
 )
-from kcli.errors import Refused, few_of
+from kcli.errors import Refused
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
-from kcli.topics import usage
-from kcli.topics.plan import internal_topics
 from kcli_protocol.errors import ErrorCode
 
 ConfigChange = Change[str, ConfigValue]
+UNDO_QUESTION = "Restore these values?"
 
 
 def new_values(texts: str | None, file: str | None) -> dict[str, str]:
@@ -73,15 +72,15 @@ def undo(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: bool) -> Repor
     entities = entities_of(entry)
     defaults = entry.details.get("defaults", {})
     resources = Quotas(admin, entities) if entities.has_quotas else Configs(admin, entities, defaults)
-    reverse = plan_undo(resources, entry)
+    reverse = plan_undo(resources, entry, dry_run=dry_run)
     change = reverse.change
     for error in reverse.skipped.values():
         is_deleted = error.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         raise Refused(error.code, f"The topic '{entities.names[0]}' does not exist.") if is_deleted else error
     if reverse.pending:
-        return change_configs(resources, change, dry_run=dry_run, yes=yes)
+        return change_configs(resources, change, dry_run=dry_run, yes=yes, undo=reverse)
     if not dry_run:
-        raise_first_error(carry_out_undo(reverse, None))
+        raise_first_error(carry_out_undo(reverse, Prompt((), UNDO_QUESTION, yes)))
     data = render.edit_data(resources.edit(change.former, change.new), changed=False)
     return Report("The values are already those before that change.\n", data)
 
@@ -109,44 +108,40 @@ def _alter_configs(
 
 
 def change_configs(
-    resources: EntityConfigs, change: ConfigChange, *, dry_run: bool, yes: bool, unlisted: Collection[str] = ()
+    resources: EntityConfigs,
+    change: ConfigChange,
+    *,
+    dry_run: bool,
+    yes: bool,
+    unlisted: Collection[str] = (),
+    undo: Undo[str, ConfigValue] | None = None,
 ) -> Report:
     """Show a change of resources that were just read, and make it. The `unlisted` configs are only sent."""
     former, new = ({name: side[name] for name in side if name not in unlisted} for side in (change.former, change.new))
     edit = resources.edit(former, new)
-    losses = find_losses(resources, change.former, change.new) if isinstance(resources, Configs) else Losses()
-    lines = "".join(f"{line}\n" for line in (*render.changes(edit), *losses.lines))
+    preview = LossPreview(resources, change.new, is_printed=dry_run or undo is not None)
+    lines = [*render.changes(edit), *preview.lines]
+    text = "".join(f"{line}\n" for line in lines)
     data = render.edit_data(edit, changed=not dry_run)
     if dry_run:
         resources.validate(change.new)
-        consumers = _consumers(resources, losses) if sys.stderr.isatty() else []
-        return Report(f"This would change:\n{lines}Nothing was changed.\n", data, advice="\n".join(consumers))
-    prompt = _prompt(resources, edit, losses, is_undo=change.undoes is not None, yes=yes)
-    raise_first_error(carry_out(change, prompt))
-    # A user at a terminal has seen the lines with the prompt.
-    shown = lines if change.undoes and not confirmation.is_interactive() else ""
-    return Report(render.completed(edit.entities) + shown, data)
-
-
-def _prompt(resources: EntityConfigs, edit: SettingsEdit, losses: Losses, *, is_undo: bool, yes: bool) -> Prompt | None:
-    """Scripts that run on a terminal expect a prompt only for an undo, and for a lower limit that they specify."""
-    if not (is_undo or (losses.topics and (losses.is_explicit or prompts.is_typed()))):
-        return None
-    consumers = _consumers(resources, losses) if confirmation.is_interactive() else []
-    return Prompt(
-        [*render.changes(edit), *losses.lines, *consumers],
-        "Restore these values?" if is_undo else "Apply this change?",
-        yes,
-        is_required=losses.is_explicit and any(map(internal_topics.is_internal, losses.topics)),
+        advice = [] if options.output_format() == "text" else [*preview.lines]
+        advice += preview.consumer_lines() if sys.stderr.isatty() else []
+        return Report(f"This would change:\n{text}Nothing was changed.\n", data, advice="\n".join(advice))
+    change = change._replace(precondition=preview.require_same_losses)
+    lines += preview.consumer_lines() if confirmation.is_interactive() and (undo or preview.needs_prompt) else []
+    prompt = Prompt(
+        lines, UNDO_QUESTION if undo else "Apply this change?", yes, is_required=preview.harms_internal_topic
     )
-
-
-def _consumers(resources: EntityConfigs, losses: Losses) -> list[str]:
-    """Who is affected: for a change of brokers the topics, and the groups that consume them."""
-    if not losses.topics:
-        return []
-    topics = [f"That affects {few_of(losses.topics)}."] if resources.entities.types[0] == "brokers" else []
-    return [*topics, *usage.consumer_lines(resources.admin, losses.topics)]
+    if undo:
+        raise_first_error(carry_out_undo(undo._replace(change=change), prompt))
+    elif preview.needs_prompt:
+        raise_first_error(carry_out(change, prompt))
+    else:
+        raise_first_error(carry_out(change, NoPrompt.NO_LOSS if prompts.is_typed() else NoPrompt.UNATTENDED))
+    # A user at a terminal has seen the lines with the prompt.
+    shown = text if undo and not confirmation.is_interactive() else ""
+    return Report(render.completed(edit.entities) + shown, data)
 
 
 def _warn_of_unset(admin: Admin, resource: ConfigResource, names: Sequence[str]) -> None:

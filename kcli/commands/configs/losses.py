@@ -1,117 +1,56 @@
-"""Which records a change of configs lets brokers delete: by a shorter retention, or by compaction."""
+"""What `kcli configs` shows of the records that a change lets the brokers delete, and when it prompts."""
 
-from collections.abc import Mapping
-from typing import NamedTuple
-
-from kcli.changes.optional_reads import Unknown, if_allowed
-from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Setting
-from kcli.clock import wall_clock_ms
-from kcli.commands.configs import plan, render
-from kcli.commands.configs.resources import Configs, Values
-from kcli.errors import Refused
-from kcli.topics import usage
-from kcli.topics.plan import internal_topics, retention
-from kcli.topics.plan.retention import BROKER_CONFIGS, RETENTION, Retention
-from kcli_protocol.special_timestamps import LATEST
+from kcli.changes.effects import render, retention, usage
+from kcli.changes.effects.plan import POLICY, RETENTION_BYTES, RETENTION_MS, Effect, Losses
+from kcli.command_line import confirmation, prompts
+from kcli.commands.configs.resources import Configs, EntityConfigs, Values
+from kcli.errors import few_of
+from kcli.topics.plan import internal_topics
 
 
-class Losses(NamedTuple):
-    """What a change of configs would do to records.
+class LossPreview:
+    """The losses of a change. They are read only if the command prints them, or may prompt for them.
 
-    topics       those that may lose records at once
-    is_explicit  whether the user has typed the lower limit for this topic, rather than caused it in another way
+    harms_internal_topic  whether even a script has to confirm the change
     """
 
-    lines: tuple[str, ...] = ()
-    topics: tuple[str, ...] = ()
-    is_explicit: bool = False
+    def __init__(self, resources: EntityConfigs, new: Values, *, is_printed: bool) -> None:
+        self._admin = resources.admin
+        self._topic = resources.entities.names[0] if resources.entities.types == ("topics",) else None
+        self._new = new
+        warnings = internal_topics.warnings([self._topic] if self._topic else [])
+        may_prompt = confirmation.is_interactive() and (
+            prompts.is_typed() or self._specifies(RETENTION_MS) or self._specifies(RETENTION_BYTES)
+        )
+        is_read = is_printed or may_prompt or warnings
+        self._changes = {resources.resource: new} if is_read and isinstance(resources, Configs) else {}
+        self._shown = retention.find_losses(self._admin, self._changes)
+        self._losses = next(iter(self._shown.values()), Losses())
+        self.harms_internal_topic = bool(warnings and self._shown) and (
+            self._losses.effect is not Effect.NONE or internal_topics.ends_compaction(new)
+        )
+        self.lines = render.retention_lines(self._losses) + (warnings if self.harms_internal_topic else [])
 
+    @property
+    def needs_prompt(self) -> bool:
+        """Scripts that run on a terminal expect a prompt only for a lower limit that they specify for a topic."""
+        is_explicit = any(
+            limit is not None and self._specifies(name)
+            for loss in self._losses.topics.values()
+            for name, limit in zip((RETENTION_MS, RETENTION_BYTES), loss.change.limits, strict=True)
+        )
+        is_attended = is_explicit or prompts.is_typed()
+        return self.harms_internal_topic or (is_attended and self._losses.effect is not Effect.NONE)
 
-def find_losses(configs: Configs, former: Values, new: Values) -> Losses:
-    """The losses of a change, right after `configs` were read."""
-    changed = {name: value for name, value in new.items() if name in former and value != former[name]}
-    if configs.kind == "topics" and not changed.keys().isdisjoint(RETENTION):
-        return _losses_of_topic(configs, changed)
-    if configs.kind == "brokers" and not changed.keys().isdisjoint(BROKER_CONFIGS):
-        return _losses_by_brokers(configs, changed)
-    return Losses()
+    def _specifies(self, limit: str) -> bool:
+        """Whether the command sets this limit for a topic, or the policy that enforces it."""
+        return self._topic is not None and (self._new.get(limit) is not None or "delete" in str(self._new.get(POLICY)))
 
+    def consumer_lines(self) -> list[str]:
+        """Who is affected: for a change of brokers the topics, and the groups that consume them."""
+        topics = [self._topic] if self._topic and self.harms_internal_topic else self._losses.affected_topics
+        listing = [f"That affects {few_of(topics)}."] if topics and self._topic is None else []
+        return [*listing, *usage.consumer_lines(self._admin, topics)]
 
-def _losses_of_topic(configs: Configs, changed: Values) -> Losses:
-    topic = configs.resource.name
-    before = {setting.name: setting.value for setting in configs.settings}
-    recorded = configs.edit({}, changed).defaults
-    typed = before | {name: recorded.get(name) if value is None else value for name, value in changed.items()}
-    deleted = [name for name in RETENTION if name in changed and typed[name] is None]
-    inherited = _inherited(configs.admin) if deleted else {}
-    lines, topics = _effects(configs.admin, {topic: (before, typed | {name: inherited.get(name) for name in deleted})})
-    warnings = internal_topics.warnings([topic])
-    if warnings and (topics or internal_topics.ends_compaction(changed)):
-        return Losses((*lines, *warnings), (topic,), is_explicit=True)
-    return Losses(lines, topics, is_explicit=retention.shorter_limits(before, typed) != (None, None))
-
-
-def _inherited(admin: Admin) -> Retention:
-    """What applies to a topic without configs of its own; empty if the user may not know."""
-
-    def read() -> Retention:
-        broker = ConfigResource("broker", str(admin.describe_cluster().brokers[0].id))
-        settings = admin.describe_configs([broker], tuple(BROKER_CONFIGS))[broker]
-        return {} if isinstance(settings, Refused) else retention.of_broker({row.name: row.value for row in settings})
-
-    inherited = if_allowed(read)
-    return {} if isinstance(inherited, Unknown) else inherited
-
-
-def _losses_by_brokers(configs: Configs, changed: Values) -> Losses:
-    """Topics take from the brokers what they do not set themselves."""
-    admin = configs.admin
-    source = plan.source(configs.kind, configs.resource.name)
-
-    def read() -> dict[str, tuple[Retention, Retention]]:
-        broker = ConfigResource("broker", configs.resource.name or str(admin.describe_cluster().brokers[0].id))
-        topics = [ConfigResource("topic", topic.name) for topic in admin.list_topics()]
-        answers = admin.describe_configs([broker, *topics], (*RETENTION, *BROKER_CONFIGS), synonyms=True)
-        known = {resource: rows for resource, rows in answers.items() if not isinstance(rows, Refused)}
-        if broker not in known:
-            return {}
-        inherited = retention.of_broker(plan.values_after(known.pop(broker), source, changed))
-        return {topic.name: _before_and_after(rows, inherited) for topic, rows in known.items()}
-
-    changes = if_allowed(read)
-    return Losses() if isinstance(changes, Unknown) else Losses(*_effects(admin, changes))
-
-
-def _before_and_after(settings: tuple[Setting, ...], inherited: Retention) -> tuple[Retention, Retention]:
-    before = {setting.name: setting.value for setting in settings}
-    own = {setting.name: setting.value for setting in settings if setting.source == plan.OWN_SOURCES["topics"]}
-    return before, {**before, **inherited, **own}
-
-
-def _effects(
-    admin: Admin, changes: Mapping[str, tuple[Retention, Retention]]
-) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """The sentences about topics with these configs before and after, and those that may lose records at once."""
-    shorter = {topic: retention.shorter_limits(*sides) for topic, sides in changes.items()}
-    oldest_ms = {topic: wall_clock_ms() - limits.ms for topic, limits in shorter.items() if limits.ms is not None}
-    expired = usage.count_records(admin, oldest_ms) if oldest_ms else {}
-    compacted = [topic for topic, sides in changes.items() if retention.starts_compaction(*sides)]
-    counts = usage.count_records(admin, dict.fromkeys(compacted, LATEST)) if compacted else {}
-    compacted = [topic for topic in compacted if counts.get(topic) != 0]
-    lines = [
-        line
-        for limits in dict.fromkeys(shorter.values())
-        for line in render.losses(limits, _total([topic for topic in shorter if shorter[topic] == limits], expired))
-    ]
-    lines += [render.compaction_loss(_total(compacted, counts))] if compacted else []
-    topics = [
-        topic
-        for topic, limits in shorter.items()
-        if limits.bytes is not None or (topic in oldest_ms and expired.get(topic) != 0) or topic in compacted
-    ]
-    return tuple(lines), tuple(topics)
-
-
-def _total(topics: list[str], counts: Mapping[str, int]) -> int | None:
-    return sum(counts[topic] for topic in topics) if counts.keys() >= {*topics} else None
+    def require_same_losses(self) -> None:
+        retention.require_same_losses(self._admin, self._changes, self._shown)

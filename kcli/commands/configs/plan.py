@@ -39,8 +39,6 @@ OWN_SOURCES = {
     "client-metrics": "DYNAMIC_CLIENT_METRICS_CONFIG",
     "groups": "DYNAMIC_GROUP_CONFIG",
 }
-# The first of these that has a value counts.
-BROKER_LEVELS = ("DYNAMIC_BROKER_CONFIG", "DYNAMIC_DEFAULT_BROKER_CONFIG", "STATIC_BROKER_CONFIG", "DEFAULT_CONFIG")
 FORMAT = (
     'Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group '
     "values which contain commas."
@@ -283,20 +281,6 @@ def former(settings: Iterable[Setting], source: str | None, names: Iterable[str]
 def defaults(settings: Iterable[Setting], former: Mapping[str, str | None]) -> dict[str, str | None]:
     """The values in effect for settings that are not set at this level."""
     return {row.name: row.value for row in settings if row.name in former and former[row.name] is None}
-
-
-def values_after(settings: Iterable[Setting], source: str | None, changes: Mapping[str, object]) -> dict[str, object]:
-    """The values in effect at a broker after some were set or deleted at the level `source`."""
-    levels: dict[str, dict[str | None, object]] = {}
-    for setting in settings:
-        own_synonyms = [row for row in setting.synonyms if row.name == setting.name]
-        levels[setting.name] = {row.source: row.value for row in own_synonyms} or {setting.source: setting.value}
-    for name, value in changes.items():
-        levels.setdefault(name, {})[source] = value
-    return {
-        name: next((values[level] for level in BROKER_LEVELS if values.get(level) is not None), None)
-        for name, values in levels.items()
-    }
 
 
 def is_same_value(left: object, right: object) -> bool:

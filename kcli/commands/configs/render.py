@@ -9,7 +9,6 @@ from kcli.text import java
 from kcli.text.quantities import setting_with_unit
 from kcli.text.tables import is_on_terminal, table_text
 from kcli.text.units import format_duration
-from kcli.topics.plan.retention import RetentionLimits
 
 KINDS = {USER: "user-principal", CLIENT: "client-id", IP: "ip"}
 
@@ -122,23 +121,6 @@ def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:
         else f"{name} was {_shown(name, value)}"
         for name, value in former.items()
     )
-
-
-def losses(shorter: RetentionLimits, expired: int | None) -> tuple[str, ...]:
-    """The effects of a shorter retention. `expired` is how many records are deleted at once, if that is known."""
-    lines = []
-    if shorter.ms is not None:
-        count = "" if expired is None else f": {expired} now"
-        lines.append(f"Brokers will delete records older than {format_duration(shorter.ms / 1000)}{count}.")
-    if shorter.bytes is not None:
-        lines.append(f"Brokers will delete the oldest records of partitions larger than {shorter.bytes} bytes.")
-    return tuple(lines)
-
-
-def compaction_loss(records: int | None) -> str:
-    """The effect of compaction on topics with this number of records, if it is known."""
-    count = "" if records is None else f": there are {records} now"
-    return f"Compaction will keep only the latest record for each key, and delete records without a key{count}."
 
 
 def edit_data(edit: SettingsEdit, *, changed: bool) -> dict[str, object]:

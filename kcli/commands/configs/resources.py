@@ -14,7 +14,6 @@ from kcli.commands.configs import plan
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities, SettingsEdit
 from kcli.errors import Refused
-from kcli.topics.plan.retention import RETENTION
 
 ConfigValue = str | float | None
 Values = Mapping[str, ConfigValue]
@@ -25,6 +24,11 @@ JOURNAL = Journal("configs", "journal-configs", read_entry, missing="The journal
 
 def entities_of(entry: ChangeEntry) -> ConfigEntities:
     return ConfigEntities(tuple(entry.details["types"]), tuple(entry.details["names"]))
+
+
+def unrecorded_configs(entry: ChangeEntry) -> Sequence[str]:
+    """The changed configs whose previous values an entry does not have. Entries up to 0.5 do not list them."""
+    return tuple(entry.details.get("unrecorded", ()))
 
 
 class EntityConfigs(ClusterResources[str, ConfigValue]):
@@ -57,7 +61,9 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
         return None if edit.new == edit.former else self._entry_fields(edit)
 
     def _entry_fields(self, edit: SettingsEdit) -> Document:
+        unrecorded = [name for name in edit.new if name not in edit.former]
         return {
+            **({"unrecorded": unrecorded} if unrecorded else {}),
             "types": self.entities.types,
             "names": self.entities.names,
             "former": dict(edit.former),
@@ -71,11 +77,14 @@ class EntityConfigs(ClusterResources[str, ConfigValue]):
         deletions_last = dict(sorted(entry.former.items(), key=lambda config: config[1] is None))
         return deletions_last, {name: value for name, value in (entry.new or {}).items() if value != properties.HIDDEN}
 
+    def irreversible_parts(self, entry: ChangeEntry) -> list[str]:
+        return [f"{name}, whose previous value is secret or could not be read" for name in unrecorded_configs(entry)]
+
 
 class Configs(EntityConfigs):
     """The configs of a topic, a broker, a group or a subscription, or the loggers of a broker.
 
-    settings  what the last read has found; for a topic also the configs that delete records
+    settings  what the last read has found
     defaults  the values in effect where nothing is set, as an earlier entry has recorded them
     """
 
@@ -96,7 +105,7 @@ class Configs(EntityConfigs):
 
     def read(self, keys: Collection[str]) -> Values:
         """Brokers do not report secrets, so these are left out."""
-        names = None if self.kind == LOGGERS else (*keys, *(RETENTION if self.kind == "topics" else ()))
+        names = None if self.kind == LOGGERS else tuple(keys)
         settings = self.admin.describe_configs([self.resource], names, synonyms=True)[self.resource]
         if isinstance(settings, Refused):
             raise settings

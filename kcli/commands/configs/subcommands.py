@@ -6,7 +6,7 @@ import click
 
 from kcli import server_files
 from kcli.changes import change_history
-from kcli.changes.execution import carry_out, raise_first_error
+from kcli.changes.execution import NoPrompt, carry_out, raise_first_error
 from kcli.changes.journal import ChangeEntry, entry_data
 from kcli.client.admin import Admin
 from kcli.client.connection import contexts, properties, target
@@ -15,8 +15,8 @@ from kcli.command_line import options
 from kcli.commands.configs import alter, plan, render
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
-from kcli.commands.configs.resources import ALTER, JOURNAL, Configs, Values, entities_of
-from kcli.errors import Failure, Refused, Usage
+from kcli.commands.configs.resources import ALTER, JOURNAL, Configs, Values, entities_of, unrecorded_configs
+from kcli.errors import Failure, Refused, Usage, few_of
 from kcli.reassignments.plan import throttles
 from kcli.report import Report
 from kcli.text.spelling import did_you_mean
@@ -41,6 +41,8 @@ def _without_secrets(change: ChangeEntry) -> ChangeEntry:
 def _line(change: ChangeEntry) -> str:
     shown = _without_secrets(change)
     values = render.history(shown.former, shown.new or {})
+    if names := unrecorded_configs(change):
+        values = ", ".join(filter(None, (values, f"{few_of(names)} (cannot be undone)")))
     return f"{change.id}  {change.what} {_entity_names(*entities_of(change))}: {values or SECRET}"
 
 
@@ -64,10 +66,10 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "entity": [], "settings": []})
     if not change.former:
         entity = _entity_names(*entities_of(change))
-        raise Failure(
-            f"The previous password of {entity} is unknown, because brokers do not report passwords",
-            "To undo an earlier change, specify its id from 'kcli configs history'.",
-        )
+        message = f"The previous password of {entity} is unknown, because brokers do not report passwords"
+        if names := unrecorded_configs(change):
+            message = f"Cannot restore {few_of(names)} of {entity}: the previous value is secret or could not be read"
+        raise Failure(message, "To undo an earlier change, specify its id from 'kcli configs history'.")
     return alter.undo(admin, change, dry_run=dry_run, yes=yes)
 
 
@@ -148,7 +150,7 @@ def copy(admin: Admin, source: str, destination: str, dry_run: bool, yes: bool) 
         equal = [name for name in values if former[name] == values[name]]
         return alter.change_configs(configs, change, dry_run=dry_run, yes=yes, unlisted=equal)
     if not dry_run:
-        raise_first_error(carry_out(change, None))
+        raise_first_error(carry_out(change, NoPrompt.NO_LOSS))
     return Report("The topics have the same settings.\n", {"changed": False, "entity": [], "settings": []})
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kcli.changes.execution import carry_out
+from kcli.changes.execution import NoPrompt, carry_out
 from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
 from kcli.command_line import dry_runs, unknown
@@ -21,10 +21,9 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
     names = lookup.choose_groups(admin, request.group, missing, all_groups=request.all_groups)
     if request.dry_run:
         return _planned_deletion(admin, names, missing)
-    prompt = (
-        Prompt([f"  {name}" for name in names], "Delete these groups?", request.yes) if request.all_groups else None
-    )
-    answers = carry_out(GroupDeletion(admin, admin.delete_groups).plan(names), prompt)
+    prompt = Prompt([f"  {name}" for name in names], "Delete these groups?", request.yes)
+    deletion = GroupDeletion(admin, admin.delete_groups).plan(names)
+    answers = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
     failed = {name: refused for name, refused in answers.items() if refused}
     data = {
         "action": "delete",

@@ -41,7 +41,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     recorded = render.parse_offset_rows(change.former)
     for name in recorded:
         _require_inactive(admin, name)
-    undo_plan = plan_undo(CommittedOffsets(admin), change)
+    undo_plan = plan_undo(CommittedOffsets(admin), change, dry_run=dry_run)
     reverse = undo_plan.change
     lost = {
         partition: error

@@ -11,7 +11,7 @@ import click
 
 from kcli.brokers.plan import features as plan
 from kcli.changes import change_history
-from kcli.changes.execution import Change, carry_out
+from kcli.changes.execution import Change, NoPrompt, carry_out
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.resources import Errors
 from kcli.changes.undo import carry_out_undo, plan_undo
@@ -158,7 +158,7 @@ def _change(admin: Admin, action: str, mode: str, levels: Mapping[str, int], *, 
     """Set the levels. `mode` is "upgrade", "downgrade" or "unsafe"."""
     resources = FeatureLevels(admin, dict.fromkeys(levels, mode))
     change = Change(resources, resources.read(levels), levels, action)
-    errors = resources.update(levels, validate_only=True) if dry_run else carry_out(change)
+    errors = resources.update(levels, validate_only=True) if dry_run else carry_out(change, NoPrompt.NO_LOSS)
     advice = _needed_release(levels, resources.features) if any(errors.values()) else None
     return _report(action, change, errors, dry_run=dry_run)._replace(advice=advice)
 
@@ -198,7 +198,7 @@ def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes:
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"steps": []})
     resources = FeatureLevels(admin, {})
-    undo_plan = plan_undo(resources, change)
+    undo_plan = plan_undo(resources, change, dry_run=dry_run)
     reverse = undo_plan.change
     # Where a broker reports the previous level already, the entry tells the direction.
     current = {name: level for name, level in reverse.former.items() if level != reverse.new[name]}

@@ -2,7 +2,7 @@
 
 import click
 
-from kcli.changes.execution import Change, carry_out
+from kcli.changes.execution import Change, NoEntry, NoPrompt, carry_out
 from kcli.command_line import cluster_names, dry_runs, options
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.schemas import arguments, plan, render
@@ -41,8 +41,9 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
             raise _incompatible(registry, subject, file, messages)
         return dry_runs.report([f"register {file.path} as a new version of {subject}"])
     registration = Registration(registry, schema, normalize=normalize)
+    change = Change(registration, {subject: False}, {subject: True}, NoEntry.OUTSIDE_THE_CLUSTER)
     try:
-        carry_out(Change(registration, {subject: False}, {subject: True}, precondition=same_cluster))
+        carry_out(change._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
     except RegistryRefused as refusal:
         if refusal.code == INVALID_SCHEMA:
             raise Setup(f"{file.path}: {refusal.message}") from refusal
@@ -99,9 +100,10 @@ def compatibility(
         return dry_runs.report([change])._replace(advice=advice)
     if level is not None or reset:
         key = subject or DEFAULT
-        carry_out(
-            Change[str, str | None](Compatibility(registry), {key: former}, {key: level}, precondition=same_cluster)
+        update = Change[str, str | None](
+            Compatibility(registry), {key: former}, {key: level}, NoEntry.OUTSIDE_THE_CLUSTER
         )
+        carry_out(update._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
         current = level or registry.compatibility(subject)
     text = f"{subject or 'The default'}: {current}, before: {former}\n" if level or reset else f"{current}\n"
     data = {"subject": subject, "compatibility": current} | ({"former": former} if level or reset else {})
@@ -141,7 +143,8 @@ def delete(
     registry.approve_change()
     consequences = render.consequences(subject, registry.url, deletion, permanent=permanent)
     prompt = Prompt(consequences, "Delete it?", yes, is_required=True, where=cluster_names.current())
-    carry_out(Change(resources, former, {subject: NO_VERSIONS}, precondition=same_cluster), prompt)
+    change = Change(resources, former, {subject: NO_VERSIONS}, NoEntry.OUTSIDE_THE_CLUSTER, precondition=same_cluster)
+    carry_out(change, prompt)
     versions = sorted(resources.deleted.union(deletion.versions))
     text = f"Deleted {plan.number_ranges(versions)} of {subject}{' permanently' if permanent else ''}.\n"
     return Report(text, {"subject": subject, "versions": versions, "permanent": permanent})

@@ -1,6 +1,6 @@
 """kcli share-groups --delete, --delete-offsets."""
 
-from kcli.changes.execution import carry_out
+from kcli.changes.execution import NoPrompt, carry_out
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import dry_runs, unknown
@@ -26,7 +26,8 @@ def delete(admin: Admin, request: GroupsRequest) -> Report:
             (f"delete the share group {name}" for name in empty), (*reasons, *unknown.error_lines(missing))
         )
     prompt = Prompt([f"  {name}" for name in empty], "Delete these share groups?", request.yes)
-    answers = carry_out(ShareGroupDeletion(admin).plan("delete", empty), prompt if request.all_groups else None)
+    deletion = ShareGroupDeletion(admin).plan("delete", empty)
+    answers = carry_out(deletion, prompt if request.all_groups else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}
     deleted = [name for name in empty if name not in failed]
@@ -49,7 +50,7 @@ def delete_offsets(admin: Admin, request: GroupsRequest) -> Report:
     group_error = None
     answers: dict[str, Refused | None] = {}
     try:
-        errors = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics))
+        errors = carry_out(StartOffsetDeletion(admin, name).plan("delete-offsets", topics), NoPrompt.NO_LOSS)
         answers = {topic_name: errors[topic_name] for topic_name in topics}
     except Refused as refused:
         if refused.code == ErrorCode.UNSUPPORTED_VERSION:

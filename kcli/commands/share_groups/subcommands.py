@@ -36,7 +36,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if not groups:
         raise Failure(f"The groups had no start offsets before change {change.id}")
     existing = {name for name in groups if reset.require_inactive(admin, name)}
-    undo_plan = plan_undo(resources, change)
+    undo_plan = plan_undo(resources, change, dry_run=dry_run)
     reverse = undo_plan.change
     former = by_group({key: offset for key, offset in reverse.new.items() if offset is not None})
     failures = resets.failures(by_group(undo_plan.skipped))

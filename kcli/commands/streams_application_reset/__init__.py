@@ -2,34 +2,38 @@
 
 It commits new offsets for the application's input topics, and deletes the application's internal topics. Beyond Kafka:
 internal topics of other applications, whose ids begin with this one's, are kept; a dry run removes no members, even
-with --force.
+with --force; a person who types the command is shown the lost records and asked; `kcli undo` restores the offsets.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+import sys
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple
 
 import click
 
-from kcli.changes.execution import carry_out, raise_first_error
+from kcli.changes.execution import NoPrompt, carry_out, raise_first_error
+from kcli.changes.resources import TopicIds
 from kcli.client.admin import Admin
-from kcli.client.model import Topic, TopicPartition
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
-from kcli.command_line import argparse4j, options, unknown
+from kcli.command_line import argparse4j, confirmation, options, prompts, unknown
+from kcli.command_line.confirmation import Prompt
 from kcli.command_line.options import Given
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
 from kcli.errors import Failure, Refused, Usage, few_of
 from kcli.groups import lookup
-from kcli.groups.changes import CommittedOffsets
+from kcli.groups.changes import CommittedOffsets, by_group
 from kcli.groups.commit_offsets import OffsetChange
 from kcli.groups.plan import groups as plan_groups
 from kcli.groups.plan.resets import ScenarioOptions
+from kcli.groups.render import resets as render
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text.java import partition_order, set_order
 from kcli.text.spelling import did_you_mean
-from kcli.topics.changes import delete_topics, existing_topics
+from kcli.topics.changes import StreamsTopics
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
 
@@ -54,6 +58,7 @@ class ResetRequest(NamedTuple):
     scenario: ScenarioOptions
     force: bool
     dry_run: bool
+    yes: bool
 
 
 def check_options(given: Given) -> None:
@@ -102,14 +107,15 @@ def check_options(given: Given) -> None:
     help="Remove active members from the group; delete topics even if there is no such group.",
 )
 @options.dry_run
+@options.yes
 @options.connection(old_config="config-file")
 @options.output
 @options.gathered(scenario=ScenarioOptions, request=ResetRequest)
 def command(admin: Admin, request: ResetRequest) -> Report:
     """Reset a Kafka Streams application: commit new offsets, and delete its internal topics.
 
-    Without --dry-run, the reset takes effect immediately. Stop the application first, and clean up its local state
-    separately. If another application's ID starts with this ID, its topics are kept as long as its group exists.
+    Without --dry-run, the reset takes effect. Stop the application first, and clean up its local state separately. If
+    another application's ID starts with this ID, its topics are kept as long as its group exists.
     """
     application_id = request.application_id
     force = request.force
@@ -119,25 +125,41 @@ def command(admin: Admin, request: ResetRequest) -> Report:
         topics = set_order({topic.name for topic in admin.list_topics()})
         user_topics = (*plan.split(request.input_topics), *plan.split(request.intermediate_topics))
         internal = plan.internal_topics(application_id, topics, user_topics)
-        existing = existing_topics(admin, internal)
         requested = plan.split(request.internal_topics)
         others, uncertain = _other_owners(admin, application_id, internal, group_exists=group is not None)
         if uncertain and not (force or dry_run or requested):
             raise uncertain
-        if group is not None and group.members:
-            _remove_members(admin, group, dry_run=dry_run)
+        own_topics = [topic for topic in internal if topic not in others]
+        is_attended = prompts.is_typed() and not (dry_run or request.yes)
+        # Kafka's tool rejects a wrong --internal-topics only after it has reset the offsets.
+        previewed = plan.topics_to_delete(own_topics, requested) if is_attended else requested or own_topics
+        streams_topics = StreamsTopics(admin, previewed, is_shown=is_attended or (dry_run and sys.stderr.isatty()))
+        members = group.members if group else ()
+        if members:
+            print_message(f"Force deleting all active members in the group: {application_id}", on_stdout=True)
         if dry_run:
             print_message(DRY_RUN, on_stdout=True)
-        offsets, missing = _reset_offsets(admin, request, topics)
+        offsets, topic_ids, missing = _new_offsets(admin, request, topics)
+        resources = CommittedOffsets(admin)
+        if not dry_run:
+            new = {(application_id, partition): CommittedOffset(offset) for partition, offset in offsets.items()}
+            change = OffsetChange(resources, resources.read_if_allowed(new), new, "reset-offsets", topic_ids)
+            if is_attended:
+                _confirm(change, previewed, streams_topics)
+            if members:
+                admin.remove_group_members(application_id, [(member.id, member.instance_id) for member in members])
+            raise_first_error(carry_out(change, NoPrompt.CONFIRMED if is_attended else NoPrompt.UNATTENDED))
+        if topic_ids:
+            print_message("Done.", on_stdout=True)
         if uncertain and dry_run and not (force or requested):
             print_message(f"{uncertain.message}. {uncertain.advice}")
         for topic, owner in others.items():
             print_message(f"Topic {topic} is not deleted: it belongs to the application {owner}.")
-        to_delete = plan.topics_to_delete([topic for topic in internal if topic not in others], requested)
+        to_delete = plan.topics_to_delete(own_topics, requested)
         kind = "specified" if requested else "inferred"
         print_message(f"Deleting {kind} internal topics {_java_list(to_delete)}", on_stdout=True)
         if to_delete and not dry_run:
-            _delete(admin, to_delete, existing)
+            _raise_errors(streams_topics.delete(to_delete, resources))
     data = {
         "changed": not dry_run,
         "offsets": [
@@ -148,7 +170,18 @@ def command(admin: Admin, request: ResetRequest) -> Report:
         "missingTopics": missing,
         "topicsOfOthers": [{"topic": topic, "application": owner} for topic, owner in others.items()],
     }
-    return Report("Done.\n", data, failed=bool(missing))
+    advice = "\n".join(streams_topics.preview.lines) if dry_run else None
+    return Report("Done.\n", data, failed=bool(missing), advice=advice)
+
+
+def _confirm(change: OffsetChange, topics: Sequence[str], streams_topics: StreamsTopics) -> None:
+    """Show the offsets and the lost records, and prompt. Raises Setup: the user says no, or the preview is outdated."""
+    current = by_group({key: change.former.get(key) for key in change.new})
+    lines = render.undo_preview(current, by_group(change.new))
+    lines += [f"deletes the topic {topic}" for topic in topics]
+    if lines:
+        confirmation.confirm(Prompt([*lines, *streams_topics.preview.lines], "Reset this application?", yes=False))
+        streams_topics.require_still_empty()
 
 
 def _other_owners(
@@ -225,14 +258,8 @@ def _refuse_active_streams_group(admin: Admin, name: str) -> None:
             )
 
 
-def _remove_members(admin: Admin, group: Group, *, dry_run: bool) -> None:
-    print_message(f"Force deleting all active members in the group: {group.id}", on_stdout=True)
-    if not dry_run:
-        admin.remove_group_members(group.id, [(member.id, member.instance_id) for member in group.members])
-
-
-def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str]) -> tuple[Offsets, list[str]]:
-    """Commit the new offsets of the group; return them, and the topics that do not exist."""
+def _new_offsets(admin: Admin, request: ResetRequest, existing: Collection[str]) -> tuple[Offsets, TopicIds, list[str]]:
+    """Print the new offsets of the group. Returns them, the ids of their topics, and the topics that do not exist."""
     group = request.application_id
     inputs = plan.split(request.input_topics)
     intermediate = plan.split(request.intermediate_topics)
@@ -246,7 +273,7 @@ def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str
             print_message("\n".join([f"Following {kind} topics are not found, skipping them", *lines]), on_stdout=True)
     topics = [name for name in (*inputs, *intermediate) if name in existing]
     if not topics:
-        return {}, missing
+        return {}, {}, missing
     described = admin.describe_topics(topics)
     partitions = partition_order(
         [TopicPartition(topic.name, partition.id) for topic in described for partition in topic.partitions]
@@ -261,13 +288,7 @@ def _reset_offsets(admin: Admin, request: ResetRequest, existing: Collection[str
         heading = f"Following intermediate topics offsets will be reset to end (for consumer group {group})"
         print_message("\n".join([heading, *_lines(name for name, _ in others)]), on_stdout=True)
         offsets |= new_offsets.list_offsets(admin, others, LATEST)
-    if not request.dry_run:
-        resources = CommittedOffsets(admin)
-        new = {(group, key): CommittedOffset(offset) for key, offset in offsets.items()}
-        ids = {topic.name: topic.id for topic in described}
-        raise_first_error(carry_out(OffsetChange(resources, resources.read_if_allowed(new), new, topic_ids=ids)))
-    print_message("Done.", on_stdout=True)
-    return offsets, missing
+    return offsets, {topic.name: topic.id for topic in described}, missing
 
 
 def _print_topics(inputs: Collection[str], intermediate: Collection[str]) -> None:
@@ -285,7 +306,6 @@ def _lines(names: Iterable[str]) -> list[str]:
     return [f"Topic: {name}" for name in names]
 
 
-def _delete(admin: Admin, names: Sequence[str], existing: Sequence[Topic]) -> None:
-    failed = [f"{name}: {refused.message}" for name, refused in delete_topics(admin, names, existing).items()]
-    if failed:
+def _raise_errors(errors: Mapping[str, Refused]) -> None:
+    if failed := [f"{name}: {refused.message}" for name, refused in errors.items()]:
         raise Failure(f"Encountered an error deleting one or more topics: {'; '.join(failed)}")

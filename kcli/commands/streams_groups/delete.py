@@ -1,11 +1,13 @@
 """kcli streams-groups --delete, --delete-offsets."""
 
 from collections.abc import Mapping, Sequence
+from typing import Any
 
-from kcli.changes.execution import carry_out
+from kcli.changes.execution import NoPrompt, carry_out
+from kcli.changes.resources import Resources
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import dry_runs, unknown
+from kcli.command_line import confirmation, dry_runs, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import describe, plan, render
 from kcli.errors import Refused
@@ -13,8 +15,7 @@ from kcli.groups import delete_committed, lookup, results
 from kcli.groups.changes import GroupDeletion
 from kcli.groups.options import GroupsRequest
 from kcli.report import Report
-from kcli.topics import usage
-from kcli.topics.changes import delete_topics, existing_topics
+from kcli.topics.changes import StreamsTopics
 from kcli.topics.render.offsets import java_exception
 
 
@@ -30,15 +31,18 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
         changes += [f"delete the topic {topic}" for topics in internal.values() for topic in topics]
         return dry_runs.report(changes, (*notes.splitlines(), *reasons, *unknown.error_lines(missing)))
     topic_names = [topic for topics in internal.values() for topic in topics]
-    existing = existing_topics(admin, topic_names)
+    streams_topics = StreamsTopics(admin, topic_names, is_shown=confirmation.is_interactive())
     lines = [*(f"  {name}" for name in empty), *(f"  topic {topic}" for topic in topic_names)]
-    prompt = Prompt([*lines, *usage.deletion_lines(admin, existing)], "Delete these?", request.yes)
+    prompt = Prompt([*lines, *streams_topics.preview.lines], "Delete these?", request.yes)
     deletion = GroupDeletion(admin, admin.delete_streams_groups).plan(empty)
-    answers = carry_out(deletion, prompt if request.all_groups or internal else None)
+    deletion = deletion._replace(precondition=streams_topics.require_still_empty)
+    answers = carry_out(deletion, prompt if request.all_groups or internal else NoPrompt.NO_LOSS)
     failed = {name: render.undeletable(name, states.get(name)) for name in names if name not in empty}
     failed |= {name: java_exception(refused) for name, refused in answers.items() if refused}
     deleted = [name for name in empty if name not in failed]
-    refused_topics = {name: delete_topics(admin, internal[name], existing) for name in deleted if name in internal}
+    refused_topics = delete_internal_topics(
+        streams_topics, {name: internal[name] for name in deleted if name in internal}, deletion.resources
+    )
     text = notes + render.deleted(deleted, failed, refused_topics)
     reasons_by_group = {name: reason.partition(": ")[2] for name, reason in failed.items()}
     data = {
@@ -53,6 +57,14 @@ def delete(admin: Admin, request: GroupsRequest, *, all_internal: bool) -> Repor
     has_failed = bool(failed or any(refused_topics.values()) or notes)
     report = Report(text, data, unknown.error_lines(missing), failed=has_failed)
     return report if all_internal else results.deletion_report(report, deleted, reasons_by_group)
+
+
+def delete_internal_topics(
+    streams_topics: StreamsTopics, internal: Mapping[str, Sequence[str]], main_change: Resources[Any, Any]
+) -> dict[str, dict[str, Refused]]:
+    """Delete the topics of each group, and return the errors by group, then by topic."""
+    errors = streams_topics.delete([topic for topics in internal.values() for topic in topics], main_change)
+    return {group: {topic: errors[topic] for topic in topics if topic in errors} for group, topics in internal.items()}
 
 
 def failed_topics(refusals: Mapping[str, Mapping[str, Refused]]) -> list[dict[str, object]]:

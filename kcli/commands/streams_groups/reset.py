@@ -7,6 +7,7 @@ deleted.
 
 from collections.abc import Mapping, Sequence
 
+from kcli.changes.execution import NoPrompt
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
@@ -15,7 +16,7 @@ from kcli.command_line import confirmation, unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import plan as streams_plan
 from kcli.commands.streams_groups import render as streams_groups
-from kcli.commands.streams_groups.delete import failed_topics
+from kcli.commands.streams_groups.delete import delete_internal_topics, failed_topics
 from kcli.errors import Failure, Refused
 from kcli.groups import lookup, reset_scope, results
 from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
@@ -25,8 +26,7 @@ from kcli.groups.plan import resets as plan
 from kcli.groups.render import resets as render
 from kcli.groups.reset_scenario import ResetScenario
 from kcli.report import Report
-from kcli.topics import usage
-from kcli.topics.changes import delete_topics, existing_topics
+from kcli.topics.changes import StreamsTopics
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
@@ -71,14 +71,16 @@ def reset_offsets(
     preview += [f"deletes the topic {topic}" for topics in internal.values() for topic in topics]
     refused_topics: dict[str, dict[str, Refused]] = {}
     if request.execute and (any(plans.values()) or internal):
-        existing = existing_topics(admin, [topic for topics in internal.values() for topic in topics])
+        topic_names = [topic for topics in internal.values() for topic in topics]
+        streams_topics = StreamsTopics(admin, topic_names, is_shown=confirmation.is_interactive())
         change = plan_commit(admin, plans, committed, pinned.ids, is_relative=request.scenario.is_relative)
-        lines = [*unknown_lines, *usage.deletion_lines(admin, existing), *preview]
+        lines = [*unknown_lines, *streams_topics.preview.lines, *preview]
         # There may be only topics to delete.
         confirmation.confirm(Prompt(lines, "Reset these offsets?", request.yes))
-        plans, failures = commit_resets(change, plans, None)
+        streams_topics.require_still_empty()
+        plans, failures = commit_resets(change, plans, NoPrompt.CONFIRMED)
         if not failures:
-            refused_topics = {name: delete_topics(admin, topics, existing) for name, topics in internal.items()}
+            refused_topics = delete_internal_topics(streams_topics, internal, change.resources)
         notes += [_refused_topics(name, refusals) for name, refusals in refused_topics.items() if refusals]
     elif any(plans.values()):
         results.show_dry_run(request, preview)

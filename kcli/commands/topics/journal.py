@@ -1,25 +1,42 @@
 """kcli topics history and undo. An undo never deletes records, and cannot restore any."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from kcli.changes import change_history
-from kcli.changes.execution import carry_out, raise_first_error
+from kcli.changes.effects.record_counts import count_records
+from kcli.changes.execution import NoPrompt, carry_out, raise_first_error
 from kcli.changes.journal import UNDO, ChangeEntry
-from kcli.changes.undo import warn_of_unchecked_topics
+from kcli.changes.optional_reads import Unknown, if_allowed
+from kcli.changes.undo import (
+    DIFFERS,
+    WILL_DIFFER,
+    difference_lines,
+    finish_undo,
+    print_differences,
+    warn_of_unchecked_topics,
+)
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, NewTopic
 from kcli.command_line import options
 from kcli.command_line.confirmation import Prompt
-from kcli.errors import Failure, few_of
-from kcli.printing import print_message
+from kcli.errors import Failure, Refused, few_of
 from kcli.report import Report
 from kcli.text.units import count_of
-from kcli.topics.changes import JOURNAL, UNKNOWN_ID, RecordedTopic, TopicCreation, TopicDeletion
-from kcli.topics.record_counts import count_records_before
+from kcli.topics.changes import (
+    JOURNAL,
+    UNKNOWN_ID,
+    RecordedTopic,
+    TopicDeletion,
+    TopicRestoration,
+    read_layouts,
+)
+from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
 
 ALTER = "alter"
 QUESTION = "Undo the change?"
+LOST_RECORDS = "Records and committed offsets cannot be restored."
+TOPICS_EXIST = "The topics of that change exist.\n"
 
 
 def _line(change: ChangeEntry) -> str:
@@ -51,33 +68,65 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 
 
 def _create_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
-    existing = {topic.name for topic in admin.list_topics()}
-    rows: list[RecordedTopic] = [row for row in change.former if row["topic"] not in existing]
-    data = {"restored": [row["topic"] for row in rows], "dryRun": dry_run}
-    if not rows:
-        change_history.settle_undo(JOURNAL, change)
-        return Report("The topics of that change exist.\n", data)
-    lines = [*map(_creation_line, rows), "Records and committed offsets cannot be restored."]
+    """All topics are requested: a lagging broker may still report a deleted one."""
+    rows: dict[str, RecordedTopic] = {row["topic"]: row for row in change.former}
+    current = read_layouts(admin, rows)
+    absent = [name for name in rows if name not in current or current[name]["id"] == rows[name]["id"] != ZERO_ID]
+    differences = _differences(rows, {name: layout for name, layout in current.items() if name not in absent})
+    lines = [*(f"  create {name}: {_layout(rows[name])}" for name in absent), LOST_RECORDS]
     if dry_run:
-        return Report(_outlook(lines), data)
-    topics = [
-        NewTopic(row["topic"], row["partitionCount"], row["replicationFactor"] or None, (), row["configs"] or {})
-        for row in rows
+        print_differences(WILL_DIFFER, differences)
+        return Report(_outlook(lines) if absent else TOPICS_EXIST, {"restored": absent, "dryRun": True})
+    restoration = TopicRestoration(admin, map(_new_topic, rows.values()))
+    prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
+    raise_first_error(carry_out(restoration.plan(UNDO, change.id), prompt if absent else NoPrompt.NO_LOSS))
+    change_history.settle_undo(JOURNAL, change)
+    others = read_layouts(admin, restoration.taken) if restoration.taken else {}
+    created = [name for name in rows if name not in restoration.taken]
+    differences = _differences(rows, {name: others.get(name) for name in rows if name in restoration.taken})
+    differences += [
+        f"the configs of topic {name}, which are unknown" for name in created if rows[name]["configs"] is None
     ]
-    raise_first_error(carry_out(TopicCreation(admin, topics).plan(UNDO, change.id), Prompt(lines, QUESTION, yes)))
-    text = "".join(f"Created topic {topic.name}, without records.\n" for topic in topics)
-    unknown = [row["topic"] for row in rows if row["configs"] is None]
-    return Report(text, data, advice=f"The previous configs of {few_of(unknown)} are unknown." if unknown else None)
+    finish_undo(JOURNAL, restoration.entry, differences)
+    text = "".join(f"Created topic {name}, without records.\n" for name in created)
+    has_failed = any(not _has_layout(others.get(name), rows[name]) for name in restoration.taken)
+    return Report(
+        text or ("" if differences else TOPICS_EXIST), {"restored": created, "dryRun": False}, failed=has_failed
+    )
 
 
-def _creation_line(row: RecordedTopic) -> str:
+def _new_topic(row: RecordedTopic) -> NewTopic:
+    return NewTopic(row["topic"], row["partitionCount"], row["replicationFactor"] or None, (), row["configs"] or {})
+
+
+def _differences(deleted: Mapping[str, RecordedTopic], current: Mapping[str, RecordedTopic | None]) -> list[str]:
+    """A line for each deleted topic whose name another topic has. None is a topic that the broker does not report."""
+    lines = []
+    for name, layout in current.items():
+        row = deleted[name]
+        if not _has_layout(layout, row):
+            present = "" if layout is None else f" ({_layout(layout)})"
+            lines.append(f"topic {name} ({_layout(row)}): another topic has this name{present}")
+        elif layout is not None and layout["id"] != row["id"]:
+            lines.append(f"topic {name}: another topic with the same layout has this name")
+    return lines
+
+
+def _has_layout(current: RecordedTopic | None, deleted: RecordedTopic) -> bool:
+    """Whether a topic is the deleted one, or could have been created by an undo."""
+    return current is not None and (
+        current["id"] == deleted["id"] != ZERO_ID or {**current, "id": deleted["id"]} == deleted
+    )
+
+
+def _layout(row: RecordedTopic) -> str:
     configs = row["configs"]
     settings = ["its configs are unknown"] if configs is None else map("=".join, configs.items())
     layout = [
         count_of(row["partitionCount"], "partition"),
         f"replication factor {row['replicationFactor'] or 'unknown'}",
     ]
-    return f"  create {row['topic']}: {', '.join([*layout, *settings])}"
+    return ", ".join([*layout, *settings])
 
 
 def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:
@@ -85,32 +134,53 @@ def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     existing = admin.describe_topics([*ids])
     if unproven := [topic.name for topic in existing if ids[topic.name] == UNKNOWN_ID]:
         raise _not_deleted(unproven[0], f"Cannot determine whether {change.id} created topic {unproven[0]}")
-    if replaced := [topic.name for topic in existing if topic.id != ids[topic.name]]:
-        print_message(f"Skipped because they were deleted and recreated: {few_of(replaced)}.")
+    _require_reported(admin, sorted(ids.keys() - {topic.name for topic in existing}))
+    differences = [
+        f"topic {topic.name}: it was deleted and recreated since, and the new topic is not deleted"
+        for topic in existing
+        if topic.id != ids[topic.name]
+    ]
     if unchecked := [topic.name for topic in existing if topic.id == ZERO_ID]:
         warn_of_unchecked_topics(unchecked, change.id)
     topics = [topic for topic in existing if topic.id == ids[topic.name]]
     names = [topic.name for topic in topics]
     data = {"deleted": names, "dryRun": dry_run}
     if not topics:
-        change_history.settle_undo(JOURNAL, change)
+        if not dry_run:
+            change_history.settle_undo(JOURNAL, change)
+        print_differences(DIFFERS, differences)
         return Report("The topics of that change were deleted already.\n", data)
     _require_empty(admin, names)
     lines = [f"  delete {name}, which has no records" for name in names]
     if dry_run:
+        print_differences(WILL_DIFFER, differences)
         return Report(_outlook(lines), data)
     deletion = TopicDeletion(admin, topics).plan(UNDO, change.id)
     deletion = deletion._replace(is_derived=True, precondition=lambda: _require_empty(admin, names))
-    raise_first_error(carry_out(deletion, Prompt(lines, QUESTION, yes)))
+    prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
+    raise_first_error(carry_out(deletion, prompt))
+    finish_undo(JOURNAL, deletion.resources.entry, differences)
     return Report("".join(f"Deleted topic {name}.\n" for name in names), data)
+
+
+def _require_reported(admin: Admin, missing: Sequence[str]) -> None:
+    """Check with the controller that topics are gone: a deletion by name could remove records. Raises Failure."""
+    topics = [NewTopic(name, None, None, (), {}) for name in missing]
+    results = if_allowed(lambda: admin.create_topics(topics, validate_only=True) if topics else ())
+    if not isinstance(results, Unknown):
+        for name, result in zip(missing, results, strict=True):
+            if isinstance(result, Refused) and result.code == ErrorCode.TOPIC_ALREADY_EXISTS:
+                raise Failure(
+                    f"Topic {name} exists, but the broker does not report it yet, so its records cannot be counted",
+                    f"{change_history.NOTHING_CHANGED.strip()} Run the command again.",
+                )
 
 
 def _require_empty(admin: Admin, names: Sequence[str]) -> None:
     """Check that these topics are known to have no records. Raises Failure."""
-    counts = count_records_before(admin, dict.fromkeys(names, LATEST))
-    for name in names:
-        if counts.get(name) != 0:
-            raise _not_deleted(name, f"Topic {name} {'has' if name in counts else 'may have'} records")
+    for name, count in count_records(admin, dict.fromkeys(names, LATEST)).items():
+        if count != 0:
+            raise _not_deleted(name, f"Topic {name} {'may have' if count is None else 'has'} records")
 
 
 def _not_deleted(name: str, reason: str) -> Failure:

@@ -22,9 +22,11 @@ from kcli.manifests.model import (
     Step,
     Values,
 )
+from kcli.manifests.notation.values import in_order
 from kcli.manifests.plan.diff import ordered_changes
 from kcli.topics.plan import internal_topics
 
+NOT_RESTORED = "Cannot be restored: "
 # For each field, its value before a run and after it.
 Fields = Mapping[str, tuple[str | None, str | None]]
 Record = Mapping[Resource, Fields]
@@ -87,25 +89,29 @@ def plan_undo(record: Record, state: State) -> Plan:
     for resource, fields in record.items():
         current = state.get(resource, {})
         if resource.section == TOPICS and ID in fields and fields[ID][0] != fields[ID][1]:
-            edits[resource], reasons = _undo_existence(fields, current)
+            edits[resource], reasons = _undo_existence(resource, fields, current)
         elif resource.section == TOPICS and not current:
             reasons = ["it has since been deleted"]
         elif resource.section == TOPICS and ID in fields and fields[ID][0] != current[ID]:
             reasons = ["it has since been recreated"]
         else:
             edits[resource], reasons = _undo_fields(resource, fields, current)
-        notes += [f"Cannot be restored: {title(resource)}: {reason}." for reason in reasons]
+        notes += [f"{NOT_RESTORED}{title(resource)}: {reason}." for reason in reasons]
     return Plan(state, ordered_changes(state, edits), notes=tuple(notes))
 
 
-def _undo_existence(fields: Fields, current: Values) -> tuple[Edit, list[str]]:
+def _undo_existence(resource: Resource, fields: Fields, current: Values) -> tuple[Edit, list[str]]:
     old_id, new_id = fields[ID]
     if old_id is None:
         if current and new_id not in (UNSPECIFIED, current[ID]):
             return {}, ["it has since been recreated and is not changed"]
         return {ID: None} if current else {}, []
     if current:
-        return {}, [] if current[ID] == old_id else ["its records and offsets are lost; a topic with this name exists"]
+        if current[ID] == old_id:
+            return {}, []
+        previous = {field: old for field, (old, _) in fields.items() if old is not None and field != ID}
+        layout = ", ".join(f"{field} {shown(resource, field, previous[field])}" for field in in_order(previous))
+        return {}, [f"its records and offsets are lost, and another topic has its name; it had {layout}"]
     former = {field: old for field, (old, _) in fields.items() if old is not None} | {ID: UNSPECIFIED}
     if most_replicas := former.pop(REPLICAS).rpartition(RANGE)[2]:
         former[REPLICAS] = most_replicas

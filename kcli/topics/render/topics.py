@@ -183,21 +183,6 @@ def question(action: str, names: Sequence[str]) -> str:
     return f"{action} {topics}?"
 
 
-def lost_records(names: Sequence[str], counts: Mapping[str, int]) -> list[str]:
-    """What the deletion of topics loses. `counts` lacks those whose records could not be counted."""
-    total = sum(counts.get(name, 0) for name in names)
-    lines = [f"This permanently deletes {count_of(total, 'record')}."] if total else []
-    uncounted = [name for name in names if name not in counts]
-    return lines + [f"The number of records in {few_names(uncounted)} is unknown."] * bool(uncounted)
-
-
-def moved_keys_warning(names: Sequence[str]) -> str:
-    return (
-        f"Warning: the records in {few_names(names)} have keys. Adding partitions maps most keys to a different "
-        "partition, so consumers may receive a key's records out of order. Partitions cannot be removed."
-    )
-
-
 def few_names(names: Sequence[str]) -> str:
     """The first of many names, and how many more there are."""
     return few_of(names, most=MAX_NAMED)

@@ -46,4 +46,4 @@ def test_an_undo_is_not_listed_as_a_change(entries: str, is_undone: bool, in_eff
 
 def test_only_an_undo_that_is_done_marks_its_change() -> None:
     undone = UndoneEntries()
-    assert [entry.id for entry in newest_first("a b -a -b?") if undone.is_undone(entry)] == ["a"]
+    assert [entry.id for entry in newest_first("a b -a -b?") if undone.undo_of(entry)] == ["a"]

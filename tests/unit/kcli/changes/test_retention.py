@@ -1,19 +1,19 @@
 """Which records a change of a topic's settings deletes."""
 
-from kcli.topics.plan import retention
-from kcli.topics.plan.retention import RetentionLimits
+from kcli.changes.effects import plan
+from kcli.changes.effects.plan import RetentionLimits
 
 
 def shorter_limits(policy: str, **new: str) -> RetentionLimits:
     """The limits that become shorter when the configs of a topic with this cleanup.policy change."""
     before = {"cleanup.policy": policy, "retention.ms": "604800000", "retention.bytes": "-1"}
-    return retention.shorter_limits(before, before | {name.replace("_", "."): value for name, value in new.items()})
+    return plan.shorter_limits(before, before | {name.replace("_", "."): value for name, value in new.items()})
 
 
 def test_a_topic_inherits_the_most_exact_retention_of_its_broker() -> None:
     broker = {"log.retention.ms": None, "log.retention.minutes": "2", "log.retention.hours": "168"}
-    assert retention.of_broker(broker) == {"retention.ms": 120_000}
-    assert retention.of_broker({**broker, "log.retention.ms": "-1"}) == {"retention.ms": "-1"}
+    assert plan.of_broker(broker) == {"retention.ms": 120_000}
+    assert plan.of_broker({**broker, "log.retention.ms": "-1"}) == {"retention.ms": "-1"}
 
 
 def test_an_empty_cleanup_policy_keeps_all_records() -> None:

@@ -1,0 +1,38 @@
+"""What the deletion of whole topics loses."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from kcli.changes.effects import render, usage
+from kcli.changes.effects.plan import Effect
+from kcli.changes.effects.record_counts import count_records
+from kcli.client.admin import Admin
+from kcli.command_line import confirmation, prompts
+from kcli.errors import Setup
+from kcli_protocol.special_timestamps import LATEST
+
+
+class DeletionPreview(NamedTuple):
+    """The lines about lost records and their consumers, which are empty only if all topics are known to be empty."""
+
+    lines: Sequence[str] = ()
+    empty_topics: Sequence[str] = ()
+
+    def require_still_empty(self, admin: Admin) -> None:
+        """After a prompt, check the topics whose deletion the user has seen without a word about records."""
+        if prompts.was_answered():
+            for name, count in count_records(admin, dict.fromkeys(self.empty_topics, LATEST)).items():
+                if count != 0:
+                    raise _no_longer_empty(name, count)
+
+
+def preview_deletion(admin: Admin, names: Sequence[str]) -> DeletionPreview:
+    counts = count_records(admin, dict.fromkeys(names, LATEST))
+    lost = {name: count for name, count in counts.items() if Effect.on_records(count) is not Effect.NONE}
+    lines = [*render.lost_records(lost), *usage.consumer_lines(admin, lost)]
+    return DeletionPreview(lines, [name for name in names if name not in lost])
+
+
+def _no_longer_empty(name: str, count: int | None) -> Setup:
+    state = "may have received records" if count is None else "is no longer empty"
+    return confirmation.changed_meanwhile(f"Topic '{name}' {state}")

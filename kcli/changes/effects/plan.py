@@ -1,0 +1,267 @@
+"""Whether new configs of topics or brokers let the brokers delete records that they keep now."""
+
+from collections.abc import Iterable, Mapping
+from enum import Enum, auto
+from typing import NamedTuple
+
+from kcli.client.model import ConfigResource, Setting
+
+POLICY = "cleanup.policy"
+RETENTION_MS = "retention.ms"
+RETENTION_BYTES = "retention.bytes"
+RETENTION = (POLICY, RETENTION_MS, RETENTION_BYTES)
+# The configs of brokers that stand in for RETENTION, each with its unit. The first one that is set counts.
+BROKER_CONFIGS = {
+    "log.cleanup.policy": (POLICY, 1),
+    "log.retention.ms": (RETENTION_MS, 1),
+    "log.retention.minutes": (RETENTION_MS, 60_000),
+    "log.retention.hours": (RETENTION_MS, 3_600_000),
+    "log.retention.bytes": (RETENTION_BYTES, 1),
+}
+TOPIC_LEVEL = "DYNAMIC_TOPIC_CONFIG"
+BROKER_LEVEL = "DYNAMIC_BROKER_CONFIG"
+CLUSTER_LEVEL = "DYNAMIC_DEFAULT_BROKER_CONFIG"
+# The first of these levels that has a value counts.
+BROKER_LEVELS = (BROKER_LEVEL, CLUSTER_LEVEL, "STATIC_BROKER_CONFIG", "DEFAULT_CONFIG")
+# Values by the name of their config. In a change, None deletes the config.
+Configs = Mapping[str, object]
+
+
+class Effect(Enum):
+    """Whether a change affects any records. Only NONE needs no prompt."""
+
+    NONE = auto()
+    SOME = auto()
+    UNKNOWN = auto()
+
+    @staticmethod
+    def on_records(count: int | None) -> "Effect":
+        """The effect of deleting so many records; None is a number that could not be read."""
+        return Effect.UNKNOWN if count is None else Effect.SOME if count else Effect.NONE
+
+    @staticmethod
+    def combined(effects: Iterable["Effect"]) -> "Effect":
+        present = {*effects}
+        return next((effect for effect in (Effect.SOME, Effect.UNKNOWN) if effect in present), Effect.NONE)
+
+
+class RetentionLimits(NamedTuple):
+    """The maximum age of records and size of partitions, where None is no limit."""
+
+    ms: int | None = None
+    bytes: int | None = None
+
+
+class RetentionChange(NamedTuple):
+    """How a topic keeps less after a change.
+
+    limits      the limits that are lower than before
+    is_unknown  whether a config that decides could not be read
+    """
+
+    limits: RetentionLimits = RetentionLimits()
+    starts_compaction: bool = False
+    is_unknown: bool = False
+
+
+KEEPS_ALL = RetentionChange()
+
+
+class TopicLoss(NamedTuple):
+    """A topic that keeps less, with the numbers of its records. A number is None if it is unknown.
+
+    expired  the records that are older than a lower limit of age
+    records  all records; they are counted for compaction, and if a config is unknown
+    """
+
+    change: RetentionChange
+    expired: int | None = None
+    records: int | None = None
+
+    @property
+    def effect(self) -> Effect:
+        limits, starts_compaction, is_unknown = self.change
+        effects = []
+        if limits.ms is not None:
+            effects.append(Effect.on_records(self.expired))
+        if starts_compaction:
+            effects.append(Effect.on_records(self.records))
+        if limits.bytes is not None or (is_unknown and self.records != 0):
+            effects.append(Effect.UNKNOWN)
+        return Effect.combined(effects)
+
+    @property
+    def lost_records(self) -> int | None:
+        """How many records are lost at once. Only a limit of age tells that."""
+        if self.effect is Effect.NONE:
+            return 0
+        return self.expired if self.change == RetentionChange(RetentionLimits(self.change.limits.ms)) else None
+
+
+class Losses(NamedTuple):
+    """What the new configs of one topic or broker do to records.
+
+    has_unseen_topics  whether they may also apply to topics that the user cannot see, or whose configs are unknown
+    """
+
+    topics: Mapping[str, TopicLoss] = {}
+    has_unseen_topics: bool = False
+
+    @property
+    def affected_topics(self) -> list[str]:
+        """The topics that may lose records at once."""
+        return [name for name, loss in self.topics.items() if loss.effect is not Effect.NONE]
+
+    @property
+    def effect(self) -> Effect:
+        unseen = Effect.UNKNOWN if self.has_unseen_topics else Effect.NONE
+        return Effect.combined([unseen, *(loss.effect for loss in self.topics.values())])
+
+    @property
+    def expired_by_age(self) -> dict[int, int | None]:
+        """The number of older records for each lower limit of age, in milliseconds."""
+        counts = dict[int, list[int | None]]()
+        for loss in self.topics.values():
+            if loss.change.limits.ms is not None:
+                counts.setdefault(loss.change.limits.ms, []).append(loss.expired)
+        return {age_ms: total(expired) for age_ms, expired in counts.items()}
+
+    @property
+    def size_limits(self) -> list[int]:
+        """The lower limits of a partition's size, in bytes."""
+        return sorted({size for loss in self.topics.values() if (size := loss.change.limits.bytes) is not None})
+
+    def exceeds(self, shown: "Losses") -> bool:
+        """Whether records would be lost for a reason that an earlier preview has not shown."""
+        covered = {name: shown.topics[name].change for name in shown.affected_topics}
+        return not shown.has_unseen_topics and (
+            self.has_unseen_topics
+            or any(
+                name not in covered or not (covered[name].is_unknown or covered[name] == self.topics[name].change)
+                for name in self.affected_topics
+            )
+        )
+
+
+class Defaults(NamedTuple):
+    """The values for RETENTION that topics take from a broker. Both are empty if the broker could not be read."""
+
+    before: Configs
+    after: Configs
+
+    @property
+    def changed(self) -> Configs:
+        return {name: value for name, value in self.after.items() if value != self.before.get(name)}
+
+    @property
+    def may_lose_records(self) -> bool:
+        """Whether any topic could keep less, whatever its own cleanup policy is."""
+        limits = ({**side, POLICY: "delete"} for side in self)
+        return POLICY in self.changed or shorter_limits(*limits) != RetentionLimits()
+
+
+NO_DEFAULTS = Defaults({}, {})
+
+
+def total(counts: Iterable[int | None]) -> int | None:
+    """The sum of numbers of records; None if any of them is unknown."""
+    known = 0
+    for count in counts:
+        if count is None:
+            return None
+        known += count
+    return known
+
+
+def deciding_configs(resource: ConfigResource, new: Configs) -> Configs:
+    """The part of a change that decides which records are kept. Lifting a broker's limit never deletes any."""
+    if resource.kind == "broker":
+        return {name: value for name, value in new.items() if name in BROKER_CONFIGS and value != "-1"}
+    return {name: value for name, value in new.items() if name in RETENTION and resource.kind == "topic"}
+
+
+def defaults_of(broker: str, configs: Iterable[Setting], changes: Mapping[ConfigResource, Configs]) -> Defaults:
+    """The defaults at a broker with these configs. `changes` may have configs for that broker and for all brokers."""
+    levels = dict[str, dict[str, object]]()
+    for config in configs:
+        synonyms: dict[str, object] = {row.source: row.value for row in config.synonyms if row.name == config.name}
+        levels[config.name] = synonyms or {config.source: config.value}
+    before = of_broker(_values_in_effect(levels))
+    for entity, level in (("", CLUSTER_LEVEL), (broker, BROKER_LEVEL)):
+        for name, value in changes.get(ConfigResource("broker", entity), {}).items():
+            levels.setdefault(name, {})[level] = value
+    return Defaults(before, of_broker(_values_in_effect(levels)))
+
+
+def _values_in_effect(levels: Mapping[str, Configs]) -> Configs:
+    return {
+        name: next((values[level] for level in BROKER_LEVELS if values.get(level) is not None), None)
+        for name, values in levels.items()
+    }
+
+
+def change_of_topic(configs: Iterable[Setting], new: Configs, defaults: Defaults) -> RetentionChange:
+    """How a topic with these configs keeps less when it gets the `new` ones, and the brokers' defaults change."""
+    before = dict[str, object]()
+    overrides = dict[str, object]()
+    inherited = dict(defaults.before)
+    for config in (config for config in configs if config.name in RETENTION):
+        before[config.name] = config.value
+        if config.source == TOPIC_LEVEL:
+            overrides[config.name] = config.value
+            inherited |= of_broker({row.name: row.value for row in reversed(config.synonyms)})
+        else:
+            inherited[config.name] = config.value
+    overrides = {name: value for name, value in {**overrides, **new}.items() if value is not None}
+    after = {**inherited, **defaults.changed, **overrides}
+    missing = before.keys() - after.keys()
+    is_unknown = POLICY in missing or (bool(missing) and _deletes_segments(after))
+    return RetentionChange(shorter_limits(before, after), starts_compaction(before, after), is_unknown)
+
+
+def change_of_unread_topic(new: Configs) -> RetentionChange:
+    """As `change_of_topic`, for a topic whose configs could not be read: until now it may keep all records."""
+    is_unknown = None in new.values() or (POLICY in new and _deletes_segments(new))
+    return RetentionChange(shorter_limits({}, new), starts_compaction({}, new), is_unknown)
+
+
+def shorter_limits(before: Configs, after: Configs) -> RetentionLimits:
+    """The limits that are lower than before. Both arguments have the values in effect for RETENTION."""
+    return RetentionLimits(
+        *(
+            new if new is not None and (old is None or new < old) else None
+            for old, new in zip(_retention_limits(before), _retention_limits(after), strict=True)
+        )
+    )
+
+
+def starts_compaction(before: Configs, after: Configs) -> bool:
+    return "compact" in str(after.get(POLICY)) and "compact" not in str(before.get(POLICY))
+
+
+def of_broker(configs: Configs) -> Configs:
+    """The values for RETENTION that topics take from a broker with these configs."""
+    inherited: dict[str, object] = {}
+    for broker_name, (name, unit) in BROKER_CONFIGS.items():
+        if (value := configs.get(broker_name)) is not None:
+            limit = _limit(value)
+            inherited.setdefault(name, value if limit is None else limit * unit)
+    return inherited
+
+
+def _deletes_segments(configs: Configs) -> bool:
+    """An empty policy keeps all records."""
+    policy = configs.get(POLICY)
+    return policy is None or "delete" in str(policy)
+
+
+def _retention_limits(configs: Configs) -> RetentionLimits:
+    if not _deletes_segments(configs):
+        return RetentionLimits()
+    return RetentionLimits(_limit(configs.get(RETENTION_MS)), _limit(configs.get(RETENTION_BYTES)))
+
+
+def _limit(value: object) -> int | None:
+    """A number as brokers parse it; None if it is negative or no number."""
+    digits = str(value).strip().removeprefix("+")
+    return int(digits) if digits.isdecimal() else None

@@ -1,0 +1,81 @@
+"""How clients use topics: whether their records have keys, and which groups consume them."""
+
+from collections.abc import Collection, Sequence
+
+from kcli.changes.effects import render
+from kcli.changes.effects.plan import Effect
+from kcli.changes.optional_reads import Unknown, if_available
+from kcli.client.admin import Admin
+from kcli.client.model import Topic, TopicPartition
+from kcli.client.model.groups import SHARE_TYPE
+from kcli.errors import Refused
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
+
+# The newest batches of so many partitions show whether a topic has keys.
+SAMPLED_PARTITIONS = 3
+
+
+def consumer_lines(admin: Admin, topics: Collection[str]) -> list[str]:
+    """The sentences about the groups that have offsets in these topics; none if it is known that no group has."""
+    lines = if_available(admin, lambda: _read_consumers(admin, topics) if topics else [])
+    return ["Could not determine which groups consume these records."] if isinstance(lines, Unknown) else lines
+
+
+def _read_consumers(admin: Admin, topics: Collection[str]) -> list[str]:
+    groups = admin.list_groups()
+    shares = [group.id for group in groups if group.type == SHARE_TYPE]
+    others = [group.id for group in groups if group.type != SHARE_TYPE]
+    offsets = {
+        **(admin.list_group_offsets(others) if others else {}),
+        **(admin.list_share_group_offsets(shares) if shares else {}),
+    }
+    readable = {group: partitions for group, partitions in offsets.items() if not isinstance(partitions, Refused)}
+    consumers = sorted(group for group in readable if any(topic in topics for topic, _ in readable[group]))
+    return render.consumers(consumers, is_complete=len(readable) == len(offsets) and lists_all_groups(admin))
+
+
+def lists_all_groups(admin: Admin) -> bool:
+    """Without the permission to describe the cluster, brokers list only the groups that the user may describe."""
+    return not admin.lacks_cluster_acls()
+
+
+def effects_on_keys(admin: Admin, topics: Sequence[Topic]) -> dict[str, Effect]:
+    """For each topic, whether more partitions would move keys: whether its newest records have any."""
+    effects = if_available(admin, lambda: _sample_keys(admin, topics) if topics else {})
+    return {topic.name: Effect.UNKNOWN for topic in topics} if isinstance(effects, Unknown) else effects
+
+
+def _sample_keys(admin: Admin, topics: Sequence[Topic]) -> dict[str, Effect]:
+    partitions = [TopicPartition(topic.name, partition.id) for topic in topics for partition in topic.partitions]
+    starts = admin.list_offsets(dict.fromkeys(partitions, EARLIEST))
+    # A second request would wait again for a leader that does not respond.
+    ends = admin.list_offsets(
+        {partition: LATEST for partition in partitions if not isinstance(starts[partition], Refused)}
+    )
+    effects = {topic.name: list[Effect]() for topic in topics}
+    places = {topic.name: list[tuple[TopicPartition, int]]() for topic in topics}
+    for partition in partitions:
+        start = starts[partition]
+        end = ends.get(partition, start)
+        if isinstance(start, Refused) or isinstance(end, Refused):
+            effects[partition.topic].append(Effect.UNKNOWN)
+        elif start.offset < end.offset:
+            # The last offset may be the marker of a transaction.
+            places[partition.topic].append((partition, max(start.offset, end.offset - 2)))
+    sampled = [place for places_of_topic in places.values() for place in places_of_topic[:SAMPLED_PARTITIONS]]
+    for (partition, _), data in (admin.read_records(sampled, whole=True) if sampled else {}).items():
+        effects[partition.topic].append(Effect.UNKNOWN if isinstance(data, Refused) else _effect_on_keys(data))
+    return {topic: Effect.combined(effects[topic]) for topic in effects}
+
+
+def _effect_on_keys(data: bytes) -> Effect:
+    # Most changes of topics read no records.
+    from kcli.client.pipeline.decoding import FetchedBatch, split_batches
+
+    has_keys = any(
+        record.key is not None
+        for header, batch in split_batches(memoryview(data))
+        if not header.is_control
+        for record in FetchedBatch("", 0, header, batch, header.base_offset).records()
+    )
+    return Effect.SOME if has_keys else Effect.NONE
