@@ -25,6 +25,9 @@ LEVELS = {  # codec: name of the setting, lowest and highest value
 RECOVERY = "metadata.recovery.strategy"
 RECOVERIES = ("none", "rebootstrap")
 ROUND_ROBIN = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
+# The values of librdkafka's config `partitioner`. The first one places keys as Java's producers do.
+JAVA_PARTITIONER = "murmur2_random"
+PARTITIONERS = (JAVA_PARTITIONER, "murmur2", "consistent_random", "consistent", "fnv1a_random", "fnv1a", "random")
 # name: values without effect on this client, and what it does not support for all others
 UNSUPPORTED = {
     "client.dns.lookup": (("use_all_dns_ips",), "canonical host names"),
@@ -165,6 +168,7 @@ class ProducerSettings(NamedTuple):
     retry_backoff_max_ms: int = 1_000
     max_block_ms: int = 60_000
     idempotence: bool = True
+    partitioner: str = JAVA_PARTITIONER
     ignore_keys: bool = False
     round_robin: bool = False  # each record goes to the next partition
     adaptive: bool = True  # partitions of slow leaders get fewer records without a key
@@ -199,6 +203,9 @@ class ProducerSettings(NamedTuple):
         backoff = read("retry.backoff.ms", d.retry_backoff_ms, bits=LONG)
         idempotence = _idempotence(properties, acks, retries, in_flight)
         round_robin = texts.get("partitioner.class") == ROUND_ROBIN
+        if round_robin and properties.has("partitioner"):
+            raise Failure("partitioner and partitioner.class cannot be set together", "Remove one of them.")
+        partitioner = properties.choice("partitioner", d.partitioner, PARTITIONERS)
         return cls(
             acks=-1 if acks == "all" else int(acks),
             batch_size=read("batch.size", d.batch_size),
@@ -215,6 +222,7 @@ class ProducerSettings(NamedTuple):
             retry_backoff_max_ms=max(backoff, read("retry.backoff.max.ms", d.retry_backoff_max_ms, bits=LONG)),
             max_block_ms=read("max.block.ms", d.max_block_ms, bits=LONG),
             idempotence=idempotence,
+            partitioner=partitioner,
             ignore_keys=properties.flag("partitioner.ignore.keys", False) or round_robin,
             round_robin=round_robin,
             adaptive=properties.flag("partitioner.adaptive.partitioning.enable", d.adaptive),

@@ -55,9 +55,10 @@ _COMMON = _NO_EFFECT | {
 PRODUCERS = _COMMON | _NO_EFFECT_IN_PRODUCERS | {
     "acks", "batch.size", "buffer.memory", "compression.gzip.level", "compression.lz4.level", "compression.type",
     "compression.zstd.level", "delivery.timeout.ms", "enable.idempotence", "linger.ms", "max.block.ms",
-    "max.in.flight.requests.per.connection", "max.request.size", "partitioner.adaptive.partitioning.enable",
-    "partitioner.availability.timeout.ms", "partitioner.class", "partitioner.ignore.keys", "partitioner.rack.aware",
-    "retries", "transaction.timeout.ms", "transaction.two.phase.commit.enable", "transactional.id",
+    "max.in.flight.requests.per.connection", "max.request.size", "partitioner",
+    "partitioner.adaptive.partitioning.enable", "partitioner.availability.timeout.ms", "partitioner.class",
+    "partitioner.ignore.keys", "partitioner.rack.aware", "retries", "transaction.timeout.ms",
+    "transaction.two.phase.commit.enable", "transactional.id",
 }  # fmt: skip
 CONSUMERS = _COMMON | _NO_EFFECT_IN_CONSUMERS | {
     "allow.auto.create.topics", "auto.commit.interval.ms", "auto.offset.reset", "check.crcs",

@@ -2,20 +2,27 @@
 
 Keys of equal length are hashed together: each has a lane of 64 bits in one large integer, so that a step of the hash is
 one operation for all of them. A key of 14 bytes takes 0.2 us this way, a tenth of what it takes alone.
-Source: KIP-480, KIP-794 (uniform sticky partitioner), MurmurHash2 by Austin Appleby (public domain).
+librdkafka's producers have other hashes, too, which the config `partitioner` selects by their names.
+Source: KIP-480, KIP-794 (uniform sticky partitioner), MurmurHash2 by Austin Appleby (public domain), CONFIGURATION.md
+of librdkafka.
 """
 
 import random
 import struct
+import zlib
 from array import array
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import lru_cache
 from itertools import groupby
 from typing import Final
 
+from kcli.client.pipeline.client_settings import JAVA_PARTITIONER
+
 _SEED: Final = 0x9747B28C
 _M: Final = 0x5BD1E995
 _MASK: Final = 0xFFFFFFFF
+_FNV_OFFSET: Final = 0x811C9DC5
+_FNV_PRIME: Final = 0x01000193
 _WORD_BYTES: Final = 4
 _LANE_BYTES: Final = 8  # the product of two words fits
 
@@ -49,20 +56,52 @@ def _words_in_lanes(keys: Sequence[bytes]) -> Iterator[int]:
         yield int.from_bytes(lanes, "little")
 
 
-def partitions_by_key(keys: Sequence[bytes | None], partition_count: int) -> dict[bytes | None, int]:
-    """The partition of each key that is not null."""
-    partitions: dict[bytes | None, int] = {}
-    for _, group in groupby(sorted([key for key in set(keys) if key is not None], key=len), len):
+def _murmur2_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
+    for _, group in groupby(sorted(keys, key=len), len):
         keys_of_one_length = list(group)
-        indexes = [(key_hash & 0x7FFFFFFF) % partition_count for key_hash in murmur2(keys_of_one_length)]
-        partitions.update(zip(keys_of_one_length, indexes, strict=True))
+        yield from zip(keys_of_one_length, [value & 0x7FFFFFFF for value in murmur2(keys_of_one_length)], strict=True)
+
+
+def _crc32_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
+    return ((key, zlib.crc32(key)) for key in keys)
+
+
+def _fnv1a_hashes(keys: Collection[bytes]) -> Iterator[tuple[bytes, int]]:
+    """librdkafka and Sarama take the absolute value of the signed hash."""
+    for key in keys:
+        value = _FNV_OFFSET
+        for byte in key:
+            value = (value ^ byte) * _FNV_PRIME & _MASK
+        yield key, min(value, _MASK + 1 - value)
+
+
+_HASHES: Final = {"murmur2": _murmur2_hashes, "consistent": _crc32_hashes, "fnv1a": _fnv1a_hashes}
+
+
+def partitions_by_key(
+    keys: Sequence[bytes | None], partition_count: int, partitioner: str = JAVA_PARTITIONER
+) -> dict[bytes | None, int]:
+    """The partition of each key. Keys that may go to any partition are left out.
+
+    A partitioner whose name ends with `_random` leaves out null keys, and `consistent_random` also empty keys.
+    The other partitioners hash a null key as an empty key.
+    """
+    if partitioner == "random":
+        return {}
+    hash_name, _, is_random = partitioner.partition("_")
+    distinct = {key for key in keys if key is not None} if is_random else {key or b"" for key in keys}
+    if partitioner == "consistent_random":
+        distinct.discard(b"")
+    partitions: dict[bytes | None, int] = {key: value % partition_count for key, value in _HASHES[hash_name](distinct)}
+    if not is_random and None in keys:
+        partitions[None] = partitions[b""]
     return partitions
 
 
 @lru_cache(maxsize=1 << 16)
-def partition_for_key(key: bytes, partitions: int) -> int:
-    """The partition of a key."""
-    return partitions_by_key([key], partitions)[key]
+def partition_for_key(key: bytes, partitions: int, hash_name: str = "murmur2") -> int:
+    """The partition of a key, by the hash `murmur2`, `consistent` or `fnv1a`."""
+    return partitions_by_key([key], partitions, hash_name)[key]
 
 
 class StickyPartitioner:

@@ -54,6 +54,7 @@ class Producer(Sender):
         super().__init__(network, settings, failed, delivered, identity, offsets)
         self._timestamp_ms = timestamp_ms
         self._rng = rng or random.Random()
+        self._hashes_null_keys = not settings.partitioner.endswith("random")
         self._sticky: dict[str, StickyPartitioner] = {}
         self._partitions = AvailablePartitions(network, settings.max_block_ms, settings.rack)
         self._burst_batches = self._burst_bytes = 0  # closed since the last burst was sent
@@ -85,6 +86,8 @@ class Producer(Sender):
         """
         if not chunk.values:
             return  # without waiting for the topic, which a broker might create
+        if not chunk.keys and self._hashes_null_keys:
+            chunk = chunk._replace(keys=[None] * len(chunk.values))
         if not (_has_only_values(chunk) and self._add_values(topic, cast("Sequence[bytes]", chunk.values), mark)):
             self._add_records(topic, chunk, mark)
 
@@ -124,7 +127,7 @@ class Producer(Sender):
         specified = chunk.partitions or [None] * len(chunk.values)
         if not chunk.keys or self._settings.ignore_keys or None not in specified:
             return specified
-        by_key = partitions_by_key(chunk.keys, partition_count)
+        by_key = partitions_by_key(chunk.keys, partition_count, self._settings.partitioner)
         return [
             by_key.get(key) if partition is None else partition
             for key, partition in zip(chunk.keys, specified, strict=True)

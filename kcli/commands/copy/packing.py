@@ -215,5 +215,5 @@ def _can_be_passed_on(batch: FetchedBatch) -> bool:
 def _partitions(route: Route, source_partition: int, records: Sequence[Record]) -> list[int]:
     """The target partition of each record. Records without a key stay together, and so in their order."""
     keys = [record.key for record in records]
-    by_key = partitions_by_key(keys, route.target_partitions) if route.by_key else {}
+    by_key = partitions_by_key(keys, route.target_partitions, route.partitioner) if route.by_key else {}
     return [by_key.get(key, source_partition % route.target_partitions) for key in keys]

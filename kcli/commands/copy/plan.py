@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import INTERNAL_TOPICS, NewTopic, Setting, Topic, TopicPartition
+from kcli.client.pipeline.client_settings import JAVA_PARTITIONER
 from kcli.errors import Setup
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
@@ -34,6 +35,7 @@ class Route(NamedTuple):
     source_partitions: int
     target_partitions: int
     max_batch_bytes: int | None = None
+    partitioner: str = JAVA_PARTITIONER
 
     @property
     def by_key(self) -> bool:

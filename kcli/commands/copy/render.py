@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import NewTopic, TopicPartition
+from kcli.client.pipeline.client_settings import JAVA_PARTITIONER
 from kcli.commands.copy.plan import LeftRecords, Route, Totals
 from kcli.commands.copy.schema_ids import SchemaUse
 from kcli.errors import few_lines, few_of
@@ -154,9 +155,11 @@ def few_sentences(sentences: Sequence[str]) -> str:
 
 
 def by_key(route: Route) -> str:
+    is_default = route.partitioner == JAVA_PARTITIONER
+    partitioner = "Kafka's default partitioner" if is_default else f"the partitioner {route.partitioner}"
     return (
         f"{route.source} has {count_of(route.source_partitions, 'partition')} and {route.target} has "
-        f"{route.target_partitions}: records are repartitioned by key, with Kafka's default partitioner."
+        f"{route.target_partitions}: records are repartitioned by key, with {partitioner}."
     )
 
 

@@ -222,7 +222,14 @@ class CopyRun:
             existing = {setting.name: setting.value for setting in self._targets.settings.get(target, ())}
             settings = creations[target].settings if target in creations else existing
             partitions = len(self._sources.topics[name].partitions)
-            route = routes[name] = Route(name, target, partitions, counts[target], plan.max_batch_bytes(settings))
+            route = routes[name] = Route(
+                source=name,
+                target=target,
+                source_partitions=partitions,
+                target_partitions=counts[target],
+                max_batch_bytes=plan.max_batch_bytes(settings),
+                partitioner=self._settings.partitioner,
+            )
             warnings += topics.target_warnings(route, settings)
             retention_ms = plan.retention_ms(settings)
             if retention_ms is None or retention_ms >= now_ms:

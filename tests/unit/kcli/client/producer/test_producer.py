@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kcli.client.pipeline.client_settings import ProducerSettings
+from kcli.client.pipeline.client_settings import ROUND_ROBIN, ProducerSettings
 from kcli.client.pipeline.encoding import RecordChunk
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partitioner import partition_for_key
@@ -503,3 +503,14 @@ def test_records_without_a_key_prefer_leaders_in_the_clients_rack(rack: str, par
 def test_a_rack_aware_partitioner_needs_a_rack() -> None:
     with pytest.raises(Failure, match=r"client\.rack must be provided if partitioner\.rack\.aware is enabled"):
         ProducerSettings.of({"partitioner.rack.aware": "true"})
+
+
+def test_a_partitioner_without_random_sends_all_records_without_a_key_to_one_partition() -> None:
+    with LogCluster({"t": 3}) as cluster:
+        sent(cluster, partitioner="consistent", **{"batch.size": "100"})
+        assert [cluster.logs["t", index].values() for index in range(3)] == [VALUES, [], []]
+
+
+def test_two_partitioners_are_rejected() -> None:
+    with pytest.raises(Failure, match="cannot be set together"):
+        ProducerSettings.of({"partitioner": "random", "partitioner.class": ROUND_ROBIN})

@@ -251,3 +251,10 @@ def test_the_journal_of_an_earlier_release_is_read_and_new_fields_are_kept() -> 
         left=left,
     )
     assert journal.from_document(json.loads(json.dumps(journal.to_document(state)))) == state
+
+
+def test_keys_are_placed_by_the_partitioner_of_the_route() -> None:
+    batch = fetched(build([Record(0, 1000, b"u7", b"value")]))
+    for partitioner, partition in (("murmur2_random", 2), ("consistent_random", 1)):
+        packed = pack([batch], {"a": Route("a", "b", 2, 3, partitioner=partitioner)}, RecordFilter())
+        assert [*packed.batches] == [("b", partition)]
