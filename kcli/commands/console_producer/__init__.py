@@ -5,7 +5,7 @@ and reports only the first failures one by one. With a transactional.id, which K
 are one transaction: they become visible together, or never.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 import click
@@ -43,6 +43,7 @@ EXAMPLES = """
     kcli produce orders --command-property transactional.id=load < orders.txt
     kcli console-producer --topic orders --reader-property parse.key=true --reader-property key.separator=: < orders.txt
 """
+PARTITIONER_CONFIGS = ("partitioner", "partitioner.class", "partitioner.ignore.keys")
 WITHOUT_NUMBERS = str.maketrans("", "", "0123456789")
 DEPRECATED = {
     "property": "reader-property",
@@ -136,7 +137,7 @@ def check_options(given: Given) -> None:
 )
 @click.option("--value", metavar="TEXT", help="Send one record with this value, instead of reading standard input.")
 @click.option("--file", metavar="FILE", help="Send one record whose value is this whole file.")
-@click.option("--null", is_flag=True, help="Send a tombstone (a null value) for --key.")
+@click.option("--null", is_flag=True, help="Send a tombstone (a null value) for --key, to the key's partition.")
 @click.option("--sync", is_flag=True, help="Wait for each record to be acknowledged before sending the next.")
 @click.option(
     "--compression-codec",
@@ -249,18 +250,35 @@ def command(request: ProducerRequest) -> Report:
     texts |= properties.parse_pairs((*request.reader_property, *request.old_property))
     registry_connection = format_options.take_registry_settings(connection, texts)
     encoders = _encoders(request, texts, registry_connection)
+    parser = _parser(request, texts, encoders, registry_connection)
     sender = LineSender(
         texts["topic"],
-        _parser(request, texts, encoders, registry_connection),
+        parser,
         request.sync,
         single_value=value,
         partition=request.partition,
+        key_partitions=_tombstone_partitions(request, connection, texts["topic"], parser),
         skips_invalid=request.skip_message_on_error,
         prints_offsets=request.print_offsets,
         reports_json=options.output_format() == "json",
         has_schema_ids=any(encoder.prefix or encoder.header for encoder in encoders.values()),
     )
     return sender.check() if request.dry_run else sender.run(connection, settings)
+
+
+def _tombstone_partitions(
+    request: ProducerRequest, connection: Connection, topic: str, parser: plan.LineParser
+) -> Sequence[int]:
+    """The partitions that have the key of --null, unless the user has chosen a partition or a partitioner."""
+    is_chosen = request.partition is not None or not connection.settings.keys().isdisjoint(PARTITIONER_CONFIGS)
+    if not request.null or request.dry_run or is_chosen:
+        return ()
+    from kcli.commands.console_producer import key_search  # few runs send a tombstone
+
+    tombstone = parser.parse(b"", 1)
+    key = tombstone.key if tombstone else None  # as it is serialized
+    assert key is not None, "--null needs --key"
+    return key_search.tombstone_partitions(connection, topic, key)
 
 
 def _single_value(request: ProducerRequest, settings: ProducerSettings) -> bytes | None:

@@ -6,7 +6,7 @@ the reason is printed. A second signal gives up the rest.
 
 import os
 import threading
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import nullcontext
 
 from kcli.client.connection import Connection
@@ -41,6 +41,7 @@ class LineSender:
 
     single_value    the only "line", which may contain anything; then standard input is not read
     partition       the partition that `lines` gives all records, if it does
+    key_partitions  the partitions that each get a copy of the single value; if empty, the producer chooses one
     skips_invalid   whether invalid lines are left out
     prints_offsets  whether standard error gets a line for each record that a broker has confirmed
     reports_json    whether --output json was given, which is the format of the report
@@ -55,6 +56,7 @@ class LineSender:
         *,
         single_value: bytes | None = None,
         partition: int | None = None,
+        key_partitions: Sequence[int] = (),
         skips_invalid: bool = False,
         prints_offsets: bool = False,
         reports_json: bool = False,
@@ -65,6 +67,7 @@ class LineSender:
         self._sync = sync
         self._single_value = single_value
         self._partition = partition
+        self._key_partitions = key_partitions
         self._skips_invalid = skips_invalid
         self._prints_offsets = prints_offsets
         self._reports_json = reports_json
@@ -239,8 +242,11 @@ class LineSender:
         return count
 
     def _send(self, producer: Producer, lines: list[bytes]) -> None:
-        self._read += len(lines)
-        if self._sync:
+        self._read += len(self._key_partitions or lines)
+        if self._key_partitions and (record := self._parse(lines[0])):
+            copies = [record._replace(partition=partition) for partition in self._key_partitions]
+            producer.send_chunk(self._topic, plan.to_chunk(copies))
+        elif self._sync:
             for line in lines:
                 self._send_parsed(producer, [line])
                 producer.flush()

@@ -79,6 +79,10 @@ class RangeSource:
             keys += [TopicPartition(name, partition) for partition in sorted(set(only) or view.leaders)]
         return keys
 
+    def without_leader(self, partitions: Iterable[TopicPartition]) -> list[TopicPartition]:
+        """The partitions that have no leader in the latest metadata."""
+        return [partition for partition in partitions if self.network.topology.leader(*partition) is None]
+
     def topic_id(self, topic: str) -> UUID:
         """The id of a topic that `partitions` was called for; ZERO_UUID before Kafka 2.8."""
         return self.network.topology.topics[topic].topic.id
@@ -164,7 +168,7 @@ class RangeSource:
         leaderless = LeaderlessPartitions(network, fetcher, lambda: lookup.missing)
         while lookup.missing:
             waited_ms = network.now_ms() - start_ms
-            has_no_leader = any(network.topology.leader(*key) is None for key in lookup.missing)
+            has_no_leader = bool(self.without_leader(lookup.missing))
             if waited_ms >= self._settings.api_ms or (has_no_leader and waited_ms >= LEADER_TIMEOUT_MS):
                 leaderless.raise_if_unread()
             network.poll(min(lookup.request_missing(), leaderless.check()))

@@ -355,3 +355,45 @@ def test_on_a_terminal_a_short_form_says_what_it_has_produced_and_creates_no_mis
         ["Topic twoo does not exist", "Did you mean two? To produce to a new topic, add --yes."],
         1,
     )
+
+
+def tombstone_partitions(cluster, topic):
+    return [index for (name, index), log in cluster.logs.items() if name == topic and None in log.values()]
+
+
+@pytest.fixture
+def users(kcli: Kcli) -> Kcli:
+    """With a topic in which Java's producers put the key u7 in partition 2, and librdkafka's in partition 1."""
+    kcli.cluster.add_topic("users", 3)
+    return kcli
+
+
+@pytest.mark.parametrize(
+    ("with_key", "options", "expected", "places"),
+    [
+        ([], "", [2], None),
+        ([2], "", [2], None),
+        ([1], "", [1], "users-1"),
+        ([0, 2], "", [0, 2], "users-0, users-2"),
+        ([1], "--partition 0", [0], None),
+        ([0], "-X partitioner=consistent_random", [1], None),
+    ],
+)
+def test_a_tombstone_goes_to_the_partitions_that_have_the_key(users, with_key, options, expected, places):
+    for partition in with_key:
+        fill(users.cluster, (b"u7", b"value"), (b"u8", b"value"), topic="users", partition=partition)
+    _, err, code = users(f"produce users --key u7 --null {options}")
+    notice = f"The key is in {places}, so the tombstone goes there. Java's producers put this key in partition 2.\n"
+    assert (tombstone_partitions(users.cluster, "users"), err, code) == (expected, notice if places else "", 0)
+
+
+def test_after_an_incomplete_search_a_tombstone_also_goes_to_javas_partition_with_a_warning(users):
+    fill(users.cluster, (b"u7", b"value"), topic="users", partition=1)
+    users.cluster.leaders["users", 0] = -1
+    _, err, code = users("produce users --key u7 --null")
+    assert (tombstone_partitions(users.cluster, "users"), code) == ([1, 2], 0)
+    assert err.splitlines() == [
+        "Warning: the tombstone goes to users-1, users-2, but other partitions may have the key: "
+        "there is no leader for users-0.",
+        "Java's producers put this key in partition 2, and librdkafka's in partition 1. To choose, add --partition N.",
+    ]

@@ -1,0 +1,92 @@
+"""Finds the partitions that have a key, because a tombstone deletes a key only in its own partition.
+
+Java's and librdkafka's producers hash keys differently, applications choose partitions themselves, and keys stay where
+they are when partitions are added. So only the records show where a key is.
+"""
+
+from collections.abc import Sequence, Set
+from typing import NamedTuple
+
+from kcli.client.connection import Connection
+from kcli.client.model import TopicPartition
+from kcli.client.producer.partitioner import partition_for_key
+from kcli.client.transport import request_trace
+from kcli.errors import Failure, few_of
+from kcli.printing import print_message
+from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.text.units import format_size
+
+MAX_SEARCHED_BYTES = 32_000_000
+MAX_SEARCH_MS = 5000
+LIBRDKAFKA_HASH = "consistent"
+
+
+class KeySearch(NamedTuple):
+    """The result of a search for a key.
+
+    partitions  the partitions in which the key has had a value
+    obstacle    why not all records were read; None if they were
+    """
+
+    partition_count: int
+    partitions: Set[int] = frozenset()
+    obstacle: str | None = None
+
+
+def tombstone_partitions(connection: Connection, topic: str, key: bytes) -> Sequence[int]:
+    """The partitions that need a tombstone; empty if the partitioner is to choose. Prints what the user should know."""
+    search = _search(connection, topic, key)
+    java_partition = partition_for_key(key, search.partition_count)
+    partitions = sorted(search.partitions | {java_partition} if search.obstacle else search.partitions)
+    names = few_of([str(TopicPartition(topic, partition)) for partition in partitions])
+    if search.obstacle:
+        librdkafka_partition = partition_for_key(key, search.partition_count, LIBRDKAFKA_HASH)
+        print_message(
+            f"Warning: the tombstone goes to {names}, but other partitions may have the key: {search.obstacle}.\n"
+            f"Java's producers put this key in partition {java_partition}, and librdkafka's in partition "
+            f"{librdkafka_partition}. To choose, add --partition N."
+        )
+    elif search.partitions - {java_partition}:
+        print_message(
+            f"The key is in {names}, so the tombstone goes there. "
+            f"Java's producers put this key in partition {java_partition}."
+        )
+    return partitions
+
+
+def _search(connection: Connection, topic: str, key: bytes) -> KeySearch:
+    """Raises Failure if the topic cannot be described, in which case producing would fail, too."""
+    with request_trace.optional_requests(), RangeSource(connection, committed=False) as source:
+        try:
+            partitions = source.partitions([topic])
+        except UnknownTopic:  # brokers may create it for the producer
+            return KeySearch(partition_count=1)
+        if len(partitions) == 1:
+            return KeySearch(partition_count=1)
+        return _read_partitions(source, partitions, key)
+
+
+def _read_partitions(source: RangeSource, partitions: Sequence[TopicPartition], key: bytes) -> KeySearch:
+    """Begins with the partitions that the two default partitioners choose: the search of a large topic stops early."""
+    count = len(partitions)
+    likely = {partition_for_key(key, count), partition_for_key(key, count, LIBRDKAFKA_HASH)}
+    offline = source.without_leader(partitions)
+    online = [partition for partition in partitions if partition not in offline]
+    with_key: set[int] = set()
+    deadline_ms = source.network.now_ms() + MAX_SEARCH_MS
+    searched_bytes = 0
+    try:
+        ranges = source.resolve(online)
+        for is_likely in (True, False):
+            reader = source.read([part for part in ranges if (part.partition in likely) == is_likely])
+            while not reader.is_finished:
+                remaining_ms = deadline_ms - source.network.now_ms()
+                if remaining_ms <= 0 or searched_bytes > MAX_SEARCHED_BYTES:
+                    return KeySearch(count, with_key, f"the search stopped after {format_size(searched_bytes)}")
+                for batch in reader.poll(remaining_ms):
+                    searched_bytes += batch.head.size
+                    if any(record.key == key and record.value is not None for record in batch.records()):
+                        with_key.add(batch.partition)
+    except Failure as failure:
+        return KeySearch(count, with_key, f"the topic cannot be read ({failure.message})")
+    return KeySearch(count, with_key, f"there is no leader for {few_of([*map(str, offline)])}" if offline else None)
