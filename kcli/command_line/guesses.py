@@ -26,7 +26,8 @@ COMMANDS = {
     "-V": "--version",
     **dict.fromkeys(("health", "check"), "doctor"),
     **dict.fromkeys(("nodes", "ping", "info"), "brokers"),
-    **dict.fromkeys(("consumer", "subscribe", "read", "cat", "-C"), "consume"),
+    **dict.fromkeys(("consumer", "subscribe", "read", "cat"), "consume"),
+    "-C": "consume --command-property=isolation.level=read_committed",  # kcat's default
     **dict.fromkeys(("producer", "publish", "write", "send", "-P"), "produce"),
     **dict.fromkeys(("list", "ls"), "topics list"),
     **dict.fromkeys(("describe", "metadata", "-L"), "topics describe"),

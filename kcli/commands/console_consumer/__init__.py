@@ -302,6 +302,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         request.printing, connection, request.topic, starts_at_time=starts_at_time
     )
     conditions = (request.key, request.key_regex, request.grep, request.header)
+    is_own_view = request.has_end or any(conditions) or options.is_short_form_on_terminal()
     return ReadTask(
         selection,
         settings,
@@ -319,6 +320,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
         max_records,
         timeout_ms,
         skip=request.skip_message_on_error,
+        warns_of_transactions=is_own_view and "isolation.level" not in connection.settings,
         until_end=until_end,
         systest=request.enable_systest_events,
         group=None if group is None else GroupSettings.of(connection.settings, group),

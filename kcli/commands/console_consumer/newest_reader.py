@@ -1,8 +1,10 @@
 """The console consumer with --newest: it searches the partitions backwards, until it has enough matches."""
 
+from kcli.client.model import TopicPartition
 from kcli.commands.console_consumer.printer import Printer
 from kcli.commands.console_consumer.reader import ReadTask, TaskReader
 from kcli.commands.console_consumer.searched_records import Coverage
+from kcli.errors import Failure
 from kcli.records.ranges.matches import MatchSearch
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
@@ -28,14 +30,24 @@ class NewestReader(TaskReader):
         partition = task.selection.partition
         assert topic is not None, "--newest needs --topic"
         keys = source.partitions([topic], () if partition is None else [partition])
-        ranges = source.resolve(keys, task.range.bounds())
-        self._covered = Coverage(keys, unfinished=keys)
+        offline: list[TopicPartition] = []
+        offline_failure = None
+        try:
+            ranges = source.resolve(keys, task.range.bounds())
+        except Failure as failure:
+            if not (offline := source.without_leader(keys)):
+                raise
+            offline_failure = failure
+            ranges = source.resolve([key for key in keys if key not in offline], task.range.bounds())
+        self._covered = Coverage(keys, unfinished=keys, leaderless=offline)
         search = MatchSearch(source, ranges, self._count, self.printer.matching_records, backwards=True)
         newest_first = [match for matches in search.rounds() for match in matches or ()]
-        self._covered = Coverage(keys, skips_older=not search.has_read_everything)
+        self._covered = Coverage(keys, leaderless=offline, skips_older=not search.has_read_everything)
         for match in reversed(newest_first):
             self.printer.print_record(topic, *match)
         self.printer.write()
+        if offline_failure:
+            raise offline_failure
         if task.until_end:
             for line in source.open_transactions(keys):
                 self._network.notice(line)

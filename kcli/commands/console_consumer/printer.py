@@ -12,6 +12,7 @@ from kcli.printing import print_message
 from kcli.records.consoles.runs import UnprintableRecord
 from kcli.records.plan.record_filter import RecordFilter, header_fields
 from kcli.records.render.console import Formatter, Record, original
+from kcli_protocol.records.batch import TRANSACTIONAL
 from kcli_protocol.records.batch import Record as BatchRecord
 
 STDOUT = 1
@@ -26,6 +27,8 @@ class Printer:
 
     skip      whether to leave out records that cannot be printed
     searched  what the filter was applied to
+
+    `has_transactional_records` says whether a printed record is part of a transaction.
     """
 
     def __init__(self, formatter: Formatter, record_filter: RecordFilter, remaining: int, *, skip: bool) -> None:
@@ -35,6 +38,7 @@ class Printer:
         self._skip = skip
         self.remaining = remaining
         self.count = 0
+        self.has_transactional_records = False
         self._texts: list[bytes] = []
         self._size = 0
 
@@ -56,6 +60,8 @@ class Printer:
     def _print(self, source: Source, matching: Sequence[Record]) -> None:
         records = self._formatter.decoded(matching[: self.remaining], source.topic, source.partition)
         self._count_hidden_matches(records)
+        attributes = source.attributes if isinstance(source, FetchedChunk) else source.head.attributes
+        self.has_transactional_records |= bool(records and attributes & TRANSACTIONAL)
         next_offset = source.end if len(matching) <= len(records) else records[-1].offset + 1
         try:
             text = self._text(source, records)

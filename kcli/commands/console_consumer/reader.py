@@ -17,6 +17,10 @@ from kcli.waits import Wait
 
 # Joining a group or finding the start offsets may take so long, whatever --timeout-ms says: the topic is not idle then.
 START_TIMEOUT_MS = 5_000.0
+UNCOMMITTED = (
+    "Some of these records are part of transactions, which may be aborted or still open. "
+    "For committed records only, add --isolation-level read_committed."
+)
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when only its end is missing
 # What a run with an end waits for. Without an end, a topic that stays idle is no delay.
 RECORDS = "the brokers to send the remaining records"
@@ -30,6 +34,8 @@ class ReadTask(NamedTuple):
     skip         whether unprintable records are skipped
     until_end    whether to stop at the end of the log as it was at the start
     systest      whether to print shutdown_complete
+
+    `warns_of_transactions` is true for kcli's own views, unless the user has chosen an isolation level.
     """
 
     selection: TopicSelection
@@ -43,6 +49,7 @@ class ReadTask(NamedTuple):
     until_end: bool
     systest: bool
     group: GroupSettings | None
+    warns_of_transactions: bool = False
 
 
 class TaskReader(ConsoleReader):
@@ -85,6 +92,8 @@ class TaskReader(ConsoleReader):
                     "--last only searches the last records of each partition. "
                     f"For the newest matches, use --newest {last}."
                 )
+        if task.warns_of_transactions and self.printer.has_transactional_records:
+            lines.append(UNCOMMITTED)
         return lines
 
     def _coverage(self) -> Coverage:

@@ -36,7 +36,8 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("topic consume orders -n 2", f"console-consumer --topic orders {EARLIEST} --max-messages 2"),
         (
             "-C -t orders -e -J -o start",
-            "console-consumer --topic orders --until latest --output json --offset start",
+            "console-consumer --topic orders --until latest --output json --offset start "
+            "--command-property isolation.level=read_committed",
         ),
         (
             "consume orders --tail 1 -K:",

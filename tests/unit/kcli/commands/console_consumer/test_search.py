@@ -6,6 +6,8 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.producer.partitioner import partition_for_key
+from kcli_protocol.records.batch import Record
+from kcli_protocol.records.build import build
 from tests.support.consoles import SECONDS, fill, numbers
 from tests.support.log_broker import OUT_OF_RANGE
 
@@ -145,3 +147,22 @@ def test_newest_skips_uncommitted_records_unless_they_are_requested(kcli):
     assert (out, code) == (b"committed\n", 0)
     assert "Open transactions are blocking the records of t-0 from offset 1 on" in err
     assert kcli.consume("--key ann --newest 1 --isolation-level read_uncommitted")[0] == b"open\n"
+
+
+@pytest.mark.parametrize(
+    ("options", "warns"),
+    [
+        ("--last 5", True),
+        ("--until latest --key ann", True),
+        ("--until latest --key bob", False),
+        ("--last 5 --isolation-level read_uncommitted", False),
+        ("--from-beginning --max-messages 2", False),
+    ],
+)
+def test_a_range_warns_if_it_prints_records_that_may_be_aborted(kcli, options, warns):
+    fill(kcli.cluster, (b"bob", b"plain"))
+    record = Record(0, 1000, b"ann", b"aborted")
+    transaction = build([record], transactional=True, producer_id=7, producer_epoch=0, base_sequence=0)
+    kcli.cluster.logs["t", 0].append(transaction)
+    _, err, code = kcli.consume(options)
+    assert ("may be aborted or still open" in err, code) == (warns, 0)
