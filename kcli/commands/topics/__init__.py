@@ -1,6 +1,6 @@
 """kcli topics: list, describe, create, alter, delete topics (bin/kafka-topics.sh)."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 import click
@@ -11,7 +11,6 @@ from kcli.client.model import (
     ConfigResource,
     NewTopic,
     Partition,
-    Reassignment,
     Setting,
     Topic,
     TopicDescription,
@@ -21,7 +20,7 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.lazy_subcommands import LazySubcommands
 from kcli.command_line.options import Given
-from kcli.errors import Failure, Refused, Unreachable, Usage
+from kcli.errors import Failure, Refused, Usage
 from kcli.printing import print_message
 from kcli.report import Report
 from kcli.text import spelling
@@ -57,7 +56,6 @@ DELETE_CONFIG = (
     "The config will be fully removed in future releases."
 )
 ID_WINS = "Only topic id will be used when both --topic and --topic-id are specified and topicId is not Uuid.ZERO_UUID"
-MOVES_MS = 2000
 SILENCE_MS = 1000
 
 
@@ -292,7 +290,12 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
         from kcli.commands.topics import overview, views
 
         view = overview.description_text(
-            shown, sizes, problems, only_configs=request.topics_with_overrides, hides_internal=request.hides_internal()
+            shown,
+            sizes,
+            problems,
+            has_topics=bool(topics),
+            only_configs=request.topics_with_overrides,
+            hides_internal=request.hides_internal(),
         )
         failures += overview.unread_configs(config_errors)
         return Report(view, document, failures, alarms=views.ALARMS)
@@ -459,19 +462,9 @@ def _describe_details(
     """The topics with configs and reassignments; and why the reassignments are unknown, or None."""
     if not topics:
         return (), None
-    reassignments: Iterable[Reassignment] = ()
-    unknown_reason = None
-    try:
-        # Only the controller knows the reassignments; without one, brokers would wait for it to be elected.
-        with admin.within(MOVES_MS):
-            reassignments = admin.list_partition_reassignments()
-    except (Refused, Unreachable) as failure:
-        # Users without the right to see reassignments may describe topics, too.
-        if not (
-            isinstance(failure, Refused)
-            and failure.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
-        ):
-            unknown_reason = failure.message if isinstance(failure, Refused) else "no controller responds"
+    from kcli.commands.topics.reassignments import query_reassignments  # a list of names starts without it
+
+    reassignments, unknown_reason = query_reassignments(admin)
     return plan.combine_descriptions(topics, lambda name: configs.get(name, ()), reassignments), unknown_reason
 
 

@@ -3,15 +3,17 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Topic, TopicListing, TopicPartition
+from kcli.client.model import ConfigResource, Topic, TopicDescription, TopicListing, TopicPartition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import unknown
 from kcli.commands.topics import size_cells, views
+from kcli.commands.topics.reassignments import query_reassignments
 from kcli.commands.topics.sizes import query_sizes
 from kcli.errors import Refused
 from kcli.report import Report
 from kcli.text.tables import is_on_terminal
 from kcli.topics.plan.internal_topics import POLICY
+from kcli.topics.plan.selection import combine_descriptions
 from kcli.topics.render.topics import listing_data
 
 
@@ -30,8 +32,10 @@ def topic_list(
     if not shown and is_on_terminal():
         lines = views.no_topic(expression, (row.name for row in admin.list_topics()))
     else:
-        compacted = _compacted_topics(admin, shown) if with_sizes and is_on_terminal() else ()
-        lines = views.topic_table(shown, sizes, compacted, wall_clock_ms())
+        has_marks = with_sizes and is_on_terminal()
+        uncompacted = _uncompacted_topics(admin, shown) if has_marks else ()
+        lines = views.topic_table(_with_reassignments(admin, shown), sizes, uncompacted, wall_clock_ms())
+        lines += [views.RECORDS_NOTE] if has_marks else []
     lines += views.internal_summary([topic.partitions for topic in hidden])
     data = [_listing_data(topic, sizes or {}) for topic in shown] if with_sizes else listing_data(listed)
     return Report(_text(lines), {"topics": data}, failures, alarms=views.ALARMS)
@@ -42,15 +46,21 @@ def description_text(
     sizes: views.Sizes | None,
     conditions: Sequence[str],
     *,
+    has_topics: bool,
     only_configs: bool,
     hides_internal: bool,
 ) -> str:
-    """A section for each topic; or one table, if `conditions` have selected the partitions."""
+    """A section for each topic; or one table, if `conditions` have selected the partitions.
+
+    `has_topics` says whether there were any topics to select from.
+    """
     selected = sorted(selected, key=lambda row: row[0].topic.name)
     hidden = [row for row in selected if hides_internal and views.is_internal_topic(row[0].topic)]
     shown = [row for row in selected if row not in hidden]
     now_ms = wall_clock_ms()
-    if not selected and conditions:
+    if not has_topics:
+        sections = [views.no_topic(None, ())]
+    elif not selected and conditions:
         sections = [views.no_partition(conditions)]
     elif not shown and not conditions:
         sections = [["No topic has config overrides."] if only_configs else views.no_topic(None, ())]
@@ -67,14 +77,21 @@ def unread_configs(errors: Mapping[str, Refused]) -> tuple[str, ...]:
     return tuple(f"Cannot show the configs of {line}" for line in unknown.error_lines(errors))
 
 
-def _compacted_topics(admin: Admin, topics: Iterable[Topic]) -> set[str]:
-    """Topics whose configs this user may not read are left out."""
-    answers = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], [POLICY])
+def _with_reassignments(admin: Admin, topics: Sequence[Topic]) -> Sequence[TopicDescription]:
+    """The controller is asked only if a replica is out of sync, as a reassignment's new replicas are."""
+    is_in_sync = all(len(row.isr) == len(row.replicas) for topic in topics for row in topic.partitions)
+    reassignments = () if is_in_sync else query_reassignments(admin)[0]
+    return combine_descriptions(topics, lambda name: (), reassignments)
+
+
+def _uncompacted_topics(admin: Admin, topics: Iterable[Topic]) -> set[str]:
+    """Topics whose configs this user may not read are left out: they may be compacted."""
+    responses = admin.describe_configs([ConfigResource("topic", topic.name) for topic in topics], [POLICY])
     return {
         resource.name
-        for resource, configs in answers.items()
+        for resource, configs in responses.items()
         if not isinstance(configs, Refused)
-        and any(config.name == POLICY and "compact" in (config.value or "") for config in configs)
+        and not any(config.name == POLICY and "compact" in (config.value or "") for config in configs)
     }
 
 

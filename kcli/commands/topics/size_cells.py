@@ -76,10 +76,25 @@ def partition_cells(size: PartitionSize, now_ms: int) -> tuple[str, ...]:
     return *_offset_cells(size), _bytes_cell(size.bytes), _write_cell(size.last_write_ms, now_ms)
 
 
-def topic_cells(size: TopicSize, now_ms: int, *, is_compacted: bool) -> tuple[str, ...]:
-    """The records, the bytes, and the last write. A compacted topic may have fewer records than offsets."""
-    records = UNKNOWN if size.records is None else f"{'<=' if is_compacted and size.records else ''}{size.records}"
-    return records, _bytes_cell(size.bytes), _write_cell(size.last_write_ms, now_ms)
+def topic_cells(partitions: Sequence[PartitionSize], now_ms: int, *, may_be_compacted: bool) -> tuple[str, ...]:
+    """The records, the bytes, and the last write.
+
+    On a terminal, a sum that lacks partitions is marked as a lower bound. A compacted topic may have fewer records than
+    offsets, so its count is an upper bound, or unknown if it lacks partitions, too.
+    """
+    total = total_size(partitions)
+    records = UNKNOWN if total.records is None else str(total.records)
+    stored = _bytes_cell(total.bytes)
+    if is_on_terminal():
+        known_records = sum(size.records or 0 for size in partitions)
+        known_bytes = sum(size.bytes or 0 for size in partitions)
+        if total.records and may_be_compacted:
+            records = f"<={total.records}"
+        elif total.records is None and known_records and not may_be_compacted:
+            records = f">={known_records}"
+        if total.bytes is None and known_bytes:
+            stored = f">={_bytes_cell(known_bytes)}"
+    return records, stored, _write_cell(total.last_write_ms, now_ms)
 
 
 def partition_data(size: PartitionSize) -> dict[str, object]:

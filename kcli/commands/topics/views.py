@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kcli.client.model import ZERO_ID, Partition, Topic, TopicDescription, TopicPartition
-from kcli.commands.topics.size_cells import UNKNOWN, PartitionSize, partition_cells, topic_cells, total_size
+from kcli.commands.topics.size_cells import UNKNOWN, PartitionSize, partition_cells, topic_cells
 from kcli.errors import few_of
 from kcli.text.spelling import similar_names
 from kcli.text.tables import labelled_lines, table_lines
@@ -25,6 +25,7 @@ CONDITIONS = {
     selection.AT_MIN_ISR: "is at min.insync.replicas",
     selection.UNAVAILABLE: "is unavailable",
 }
+RECORDS_NOTE = "RECORDS includes transaction markers and aborted records."
 Sizes = Mapping[TopicPartition, PartitionSize]
 # A topic, and those of its partitions that the options select.
 Selected = tuple[TopicDescription, Sequence[Partition]]
@@ -34,17 +35,23 @@ def is_internal_topic(topic: Topic) -> bool:
     return is_internal(topic.name, flagged=topic.internal)
 
 
-def topic_table(topics: Sequence[Topic], sizes: Sizes | None, compacted: Collection[str], now_ms: int) -> list[str]:
+def topic_table(
+    topics: Sequence[TopicDescription], sizes: Sizes | None, uncompacted: Collection[str], now_ms: int
+) -> list[str]:
     """A row for each topic. The column STATUS appears only if something is wrong."""
     headings = ["TOPIC", "PARTITIONS", "REPLICAS", *(() if sizes is None else ("RECORDS", "SIZE", "LAST-WRITE"))]
     rows = []
-    for topic in topics:
-        row = [topic.name, str(len(topic.partitions)), _replica_counts(topic)]
+    statuses = []
+    for described in topics:
+        name = described.topic.name
+        partitions = [_without_new_replicas(described, partition) for partition in described.topic.partitions]
+        row = [name, str(len(partitions)), _replica_counts(partitions)]
         if sizes is not None:
-            total = total_size([sizes[TopicPartition(topic.name, partition.id)] for partition in topic.partitions])
-            row += topic_cells(total, now_ms, is_compacted=topic.name in compacted)
+            partition_sizes = [sizes[TopicPartition(name, partition.id)] for partition in partitions]
+            row += topic_cells(partition_sizes, now_ms, may_be_compacted=name not in uncompacted)
         rows.append(row)
-    return _with_status(headings, rows, [_problem_counts(topic.partitions) for topic in topics], right=range(1, 5))
+        statuses.append(_problem_counts(partitions))
+    return _with_status(headings, rows, statuses, right=range(1, 5))
 
 
 def description(selected: Selected, sizes: Sizes | None, now_ms: int, *, with_partitions: bool) -> list[str]:
@@ -93,7 +100,8 @@ def no_topic(expression: str | None, existing: Iterable[str]) -> list[str]:
     if expression is None:
         return ["No topics are visible to this user."]
     advice = similar_topics(expression, existing)
-    return labelled_lines("", f"No topic matches '{expression}'.") + (labelled_lines("", advice) if advice else [])
+    lines = labelled_lines("", f"No visible topic matches '{expression}'.")
+    return lines + labelled_lines("", advice) if advice else lines
 
 
 def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
@@ -120,9 +128,9 @@ def _with_status(
     return table_lines([*headings, "STATUS"], rows_with_status, right=numbers, optional=optional)
 
 
-def _replica_counts(topic: Topic) -> str:
+def _replica_counts(partitions: Iterable[Partition]) -> str:
     """The number of replicas, or its range if the partitions differ."""
-    counts = [len(partition.replicas) for partition in topic.partitions] or [0]
+    counts = [len(partition.replicas) for partition in partitions] or [0]
     if not min(counts):
         return UNKNOWN
     return str(counts[0]) if min(counts) == max(counts) else f"{min(counts)}-{max(counts)}"

@@ -1,0 +1,23 @@
+"""The ongoing reassignments, which explain replicas that are out of sync."""
+
+from collections.abc import Iterable
+
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment
+from kcli.errors import Refused, Unreachable
+from kcli_protocol.errors import ErrorCode
+
+# Only the controller knows the reassignments; without one, brokers would wait for it to be elected.
+TIMEOUT_MS = 2000
+
+
+def query_reassignments(admin: Admin) -> tuple[Iterable[Reassignment], str | None]:
+    """The reassignments, and why they are unknown. As in Kafka's tool, a lack of permission or support is no reason."""
+    try:
+        with admin.within(TIMEOUT_MS):
+            return admin.list_partition_reassignments(), None
+    except Refused as error:
+        is_optional = error.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION)
+        return (), None if is_optional else error.message
+    except Unreachable:
+        return (), "no controller responds"
