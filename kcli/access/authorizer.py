@@ -50,5 +50,7 @@ def judge_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerS
 
 
 def _check_access(admin: Admin, question: AccessQuestion, authorizer: AuthorizerSettings) -> AccessVerdict:
-    acls = admin.describe_acls(ResourcePattern(question.kind, question.name, "MATCH"))
+    pattern = ResourcePattern(question.kind, question.name, "MATCH")
+    # Confluent Cloud reports a service account by its number, unless the filter has its name.
+    acls = sorted({*admin.describe_acls(pattern), *admin.describe_acls(pattern, question.principal)})
     return rights.check_access(acls, question, authorizer, ignored_ranges(admin, acls))

@@ -139,7 +139,9 @@ def command(admin: Admin, controllers: bool, request: AclsRequest) -> Report:
 def _list(admin: Admin, request: AclsRequest) -> Report:
     patterns = plan.patterns(request.resources)
     principals = dict.fromkeys(parse_principal(text) for text in request.principal if text)
-    acls = sorted({acl for pattern in patterns or (None,) for acl in admin.describe_acls(pattern)})
+    # Confluent Cloud reports a service account by its number, unless the filter has its name.
+    filters = [(pattern, principal) for pattern in patterns or (None,) for principal in principals or (None,)]
+    acls = sorted({acl for pattern, principal in filters for acl in admin.describe_acls(pattern, principal)})
     if not principals:
         return Report(render.listing(plan.by_pattern(acls)), {"acls": render.data(acls)})
     text = "".join(
