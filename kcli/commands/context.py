@@ -28,9 +28,10 @@ SET_EXAMPLES = """
     kcli context set prod --read-only
     kcli context set prod --protected
     kcli context set prod --placement-rules placement.json
+    kcli context set prod --throttle 50MB
     kcli context set prod --writable
 """
-SHOWN_KEYS = (*contexts.SOURCE_KEYS, contexts.PLACEMENT_RULES, contexts.PROTECTION)
+SHOWN_KEYS = (*contexts.SOURCE_KEYS, contexts.PLACEMENT_RULES, contexts.THROTTLE, contexts.PROTECTION)
 MARK_OPTIONS = ("read-only", "protected", "writable")
 # A cluster that is down must not keep the user from marking it.
 LOOKUP_TIMEOUT_MS = 3_000
@@ -66,6 +67,7 @@ def _check_set_options(given: options.Given) -> None:
 @click.option("--schema-registry", metavar="URL", help="The cluster's schema registry; an empty string removes it.")
 @click.option("--placement-rules", metavar="FILE", help="Placement rules for all plans of 'kcli reassign'.")
 @click.option("--no-placement-rules", is_flag=True, help="Remove the placement rules.")
+@click.option("--throttle", metavar="BYTES/S", help="The default throttle of plans, such as 50MB, 'auto' or 'none'.")
 @click.option(
     "--read-only", is_flag=True, help="Reject every change, including producing records and committing offsets."
 )
@@ -79,6 +81,7 @@ def set_(
     schema_registry: str | None,
     placement_rules: str | None,
     no_placement_rules: bool,
+    throttle: str | None,
     read_only: bool,
     protected: bool,
     writable: bool,
@@ -92,6 +95,8 @@ def set_(
     given = _source_settings(bootstrap_server, command_config, schema_registry)
     if placement_rules or no_placement_rules:
         given[contexts.PLACEMENT_RULES] = _checked_rules(placement_rules) if placement_rules else ""
+    if throttle is not None:
+        given[contexts.THROTTLE] = _checked_throttle(throttle)
     if read_only or protected:
         given[contexts.PROTECTION] = marks.READ_ONLY if read_only else marks.PROTECTED
     if writable:
@@ -140,6 +145,13 @@ def _checked_rules(path: str) -> str:
     path = os.path.abspath(os.path.expanduser(path))
     documents.load(path, "placement-rules")
     return path
+
+
+def _checked_throttle(text: str) -> str:
+    """The text to store, which is empty for no throttle. Raises Failure: it is invalid."""
+    from kcli.reassignments.apply_options import NO_THROTTLE, parse_throttle  # only this option needs reassignments
+
+    return "" if not text.strip() or parse_throttle(text) == NO_THROTTLE else text.strip()
 
 
 def _remember_cluster_id(name: str, settings: Mapping[str, str]) -> str | None:

@@ -210,7 +210,7 @@ class Snapshot(NamedTuple):
     share_version          the level of the feature share.version, if there are such groups
     faults                 the active fault rules, if this is a local cluster
     throttle_owners        the entries of this machine's journal of reassignments that have not restored their throttles
-    policy                 the placement rules of the context, and the brokers that were demoted from this machine
+    policy                 the placement rules of the context, and the demotions and drains of this machine
     not_offered            the parts of the snapshot that this cluster does not offer, as managed services do not
     start_commands         for each node of a local cluster that has no process, the command that starts it
     unknown                the parts of the snapshot that could not be read, with the reasons

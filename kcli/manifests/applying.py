@@ -25,7 +25,7 @@ from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
 from kcli.manifests.plan.undo import NOT_RESTORED
 from kcli.printing import is_text_output, print_message
-from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.apply_options import ApplyOptions
 from kcli.report import Report
 
 # How long and how often a plan is made again while the controller knows more than the brokers.

@@ -22,7 +22,7 @@ from kcli.manifests.kinds.kind import Batch, Credentials, Refusals
 from kcli.manifests.model import ID, Change, Edits, Manifest, Plan, Resource, State, Step
 from kcli.manifests.plan import diff, undo
 from kcli.printing import print_message
-from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli_protocol.special_timestamps import LATEST
 

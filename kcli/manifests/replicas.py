@@ -9,13 +9,14 @@ from kcli.errors import Failure
 from kcli.manifests.kinds.topics import moves_in_progress
 from kcli.manifests.model import REPLICAS, Change, Step
 from kcli.printing import print_message
-from kcli.reassignments import batches, journal, throttles
-from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments import journal, throttles
+from kcli.reassignments.apply_options import ApplyOptions, Task
+from kcli.reassignments.applying import apply_plan
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, Placement
 from kcli.reassignments.plan.replica_placement import place_replicas
 from kcli.reassignments.policy import standing_policy
-from kcli.reassignments.render_batches import names as partition_names
+from kcli.reassignments.render_runs import names as partition_names
 from kcli.report import Report
 
 STEPS = (Step.ADD_REPLICAS, Step.REMOVE_REPLICAS)
@@ -53,7 +54,7 @@ def move(admin: Admin, changes: Sequence[Change], options: ApplyOptions) -> Repo
         return Report("", None)
     targets = tuple(TargetReplicas(*key, moves[key], (ANY,) * len(moves[key])) for key in sorted(moves))
     plan = ReassignmentPlan(targets, current.cluster_id).for_topics(current.topic_ids)
-    return batches.carry_out(admin, plan, options._replace(watch=True), Task(of_manifest=True))
+    return apply_plan(admin, plan, options, Task(of_manifest=True))
 
 
 def clear_throttles(admin: Admin, topics: Collection[str]) -> None:

@@ -1,39 +1,34 @@
 """Watch the copies of a run: show their progress, name those that fall behind, and steer `--throttle auto`."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 
 from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicPartition
-from kcli.client.model.moves import PlanProgress
 from kcli.command_line import suggestions
 from kcli.printing import print_message
-from kcli.reassignments import queries, render_batches
+from kcli.reassignments import queries, render_runs
 from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan.auto_throttle import STEP_MS, ReplicaSizes, Traffic, busiest_copy_rate, lagging_brokers
 from kcli.reassignments.plan.copies import Copy, busiest_writes, enough_throttle, throttle_warnings
 from kcli.reassignments.plan.observation import Observation
-from kcli.reassignments.plan.partition_status import LogDirs, future_replica_sizes, replica_sizes
-from kcli.reassignments.plan.progress import ProgressMeter
-from kcli.reassignments.plan.reconcile import Decision, RunState
+from kcli.reassignments.plan.progress import WINDOW_MS, ProgressMeter, sizes_at
+from kcli.reassignments.plan.run_state import Decision, RunState
 
 
 class CopyWatch:
-    """Follows the sizes that the rounds read. `bar` shows the progress, if there is one."""
+    """Follows the sizes that the rounds read."""
 
-    def __init__(self, admin: Admin, bytes_to_copy: Mapping[TopicPartition, int], bar: ProgressBar | None) -> None:
+    def __init__(self, admin: Admin, meter: ProgressMeter, bar: ProgressBar) -> None:
         self._admin = admin
         self._bar = bar
-        self._meter = ProgressMeter(bytes_to_copy)
+        self._meter = meter
         self._fixed_rate: int | None = None
         # The sizes at the last step of the automatic throttle, and the copies since then.
         self._step_sizes: ReplicaSizes | None = None
         self._step_copies = dict[TopicPartition, Copy]()
         # The partitions that the user has been warned of, each with the throttle at that time.
         self._warned = set[tuple[TopicPartition, int | None]]()
-
-    @property
-    def progress(self) -> PlanProgress:
-        return self._meter.progress(self._fixed_rate)
+        self._reported_stalls = set[TopicPartition]()
 
     def look(
         self, state: RunState, decision: Decision, cluster: Observation, topics: Collection[Topic], now_ms: int
@@ -45,12 +40,14 @@ class CopyWatch:
         if self._fixed_rate != state.throttle.fixed_rate:
             self._fixed_rate = state.throttle.fixed_rate
             self._meter.restart()
-        self._meter.record(decision.moving, decision.done, _sizes(cluster.log_dirs, now_ms))
-        self._warn_of_falling_behind(
-            {key for wait, keys in decision.waits.items() if wait.broker is not None for key in keys}
-        )
-        if self._bar:
-            self._bar.update(self.progress)
+        self._meter.record(decision.moving, decision.done, sizes_at(cluster.log_dirs, now_ms))
+        waiting = {key for wait, keys in decision.waits.items() if wait.broker is not None for key in keys}
+        self._warn_of_falling_behind(waiting)
+        if stalled := {*self._meter.stalled()} - waiting - self._reported_stalls:
+            self._reported_stalls |= stalled
+            print_message(f"Warning: {render_runs.stalled(sorted(stalled), WINDOW_MS)}")
+        if not decision.is_finished:
+            self._bar.update(self._meter.progress(self._fixed_rate), now_ms)
         write_rates = {copy.key: copy.write_rate for copy in self._meter.copies}
         state = state._replace(write_rates={**state.write_rates, **write_rates})
         self._step_copies |= {copy.key: copy for copy in decision.moving}
@@ -65,7 +62,7 @@ class CopyWatch:
         """Only this needs the sizes of all replicas in the cluster."""
         with self._admin.within(queries.QUERY_TIMEOUT_MS):
             measurable = {*cluster.controller.alive} if any(cluster.log_dirs.values()) else set()
-            sizes = _sizes(queries.describe_log_dirs(self._admin, measurable - cluster.silent), now_ms)
+            sizes = sizes_at(queries.describe_log_dirs(self._admin, measurable - cluster.silent), now_ms)
         previous = self._step_sizes
         self._step_sizes = sizes
         copies = self._step_copies
@@ -73,11 +70,11 @@ class CopyWatch:
         auto = state.throttle.auto
         if previous is None or auto is None:
             return state
-        is_lagging = bool(state.suspected or lagging_brokers(topics, previous, sizes))
+        is_lagging = bool(state.health.suspected or lagging_brokers(topics, previous, sizes))
         copied = busiest_copy_rate(copies.values(), previous, sizes)
         throttle = state.throttle.with_auto(auto.after(Traffic(busiest_writes(self._meter.copies), copied, is_lagging)))
         if throttle.rate and throttle.rate != state.throttle.rate:
-            print_message(render_batches.throttle_adjusted(throttle.rate, lagging=is_lagging))
+            print_message(render_runs.throttle_adjusted(throttle.rate, lagging=is_lagging))
         return state._replace(throttle=throttle)
 
     def _warn_of_falling_behind(self, waiting: Collection[TopicPartition]) -> None:
@@ -95,12 +92,8 @@ class CopyWatch:
             return
         self._warned.update((copy.key, rate) for copy in behind)
         warnings = [*throttle_warnings(behind, rate)] if rate is not None else []
-        for warning in warnings or [render_batches.falling_behind([copy.key for copy in behind])]:
+        for warning in warnings or [render_runs.falling_behind([copy.key for copy in behind])]:
             print_message(f"Warning: {warning}")
         if rate is not None:
             command = suggestions.suggest_command("reassign", "throttle", enough_throttle(behind, at_least=2 * rate))
             print_message(f"To raise the throttle, run in another terminal: {command}")
-
-
-def _sizes(log_dirs: LogDirs, now_ms: int) -> ReplicaSizes:
-    return ReplicaSizes(now_ms, replica_sizes(log_dirs), future_replica_sizes(log_dirs))

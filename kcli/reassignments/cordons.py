@@ -1,4 +1,4 @@
-"""Cordon what a plan drains, so that no new partition is placed there, and lift that cordon in a rollback."""
+"""Cordon what a plan drains, so that no new partition is placed there, and remove that cordon when the drain ends."""
 
 import contextlib
 import time
@@ -11,7 +11,7 @@ from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, SettingChange, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
-from kcli.errors import Refused, Unreachable, few_of
+from kcli.errors import Failure, Refused, Unreachable, few_of
 from kcli.printing import print_message
 from kcli.reassignments import queries
 
@@ -35,6 +35,15 @@ class CordonChange(NamedTuple):
         paths = sorted({*self.before} ^ {*self.after})
         is_whole = ALL_LOG_DIRS in paths or not paths
         return f"broker {self.broker}" if is_whole else f"{few_of(paths)} on broker {self.broker}"
+
+
+def place_arguments(places: Cordons) -> list[str]:
+    """The arguments with which `drain` empties these brokers and log directories."""
+    return [
+        str(broker) if path == ALL_LOG_DIRS else f"{broker}:{path}"
+        for broker in sorted(places)
+        for path in places[broker]
+    ]
 
 
 def _has_cordons(admin: Admin) -> bool:
@@ -79,6 +88,23 @@ def restorations(admin: Admin, former: Cordons) -> list[CordonChange]:
     ]
 
 
+def removals(admin: Admin, places: Cordons, previous: Cordons) -> list[CordonChange]:
+    """The changes that remove the cordons of these places. Raises Failure: a cordoned broker is not alive.
+
+    previous  the cordons that each broker had before a drain has cordoned it. They stay
+    """
+    brokers = _live_brokers(admin, places) if _has_cordons(admin) else []
+    if dead := previous.keys() - {*brokers}:
+        raise Failure(f"Cannot remove the cordon: broker {min(dead)} is not alive", "Start it, and repeat the command.")
+    changes = []
+    for broker, before in sorted(cordoned_log_dirs(admin, brokers).items()) if brokers else ():
+        is_whole = ALL_LOG_DIRS in places[broker]
+        after = previous.get(broker, ()) if is_whole else tuple(path for path in before if path not in places[broker])
+        if after != before:
+            changes.append(CordonChange(broker, before, after))
+    return changes
+
+
 def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
     """Return the former cordons of the brokers that may have agreed. A drain also works without, so a failure warns."""
     former = {}
@@ -93,7 +119,7 @@ def add_cordons(admin: Admin, changes: Iterable[CordonChange]) -> Cordons:
             if not queries.is_transient(failure):
                 continue
         else:
-            print_message(f"Cordoned {change.name}; a rollback removes the cordon.")
+            print_message(f"Cordoned {change.name}; 'drain --end' or a rollback removes the cordon.")
         former[change.broker] = change.before
     return former
 

@@ -1,6 +1,7 @@
 """The journal of reassignments: what was started on which cluster, and where the replicas were before.
 
-An entry is written before the first change, and updated whenever its run claims throttles, and at its end.
+An entry is written before the first change. It is also the intent of its run, which reads it in every round
+(`live_entry`): other commands on this machine change the throttle or stop the run by changing the entry.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -14,7 +15,7 @@ from kcli.client.model.moves import ConfigKey, RecordedReassignment, TargetRepli
 from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.plan.documents import cordons_document, is_valid_journal_entry, parse_cordons, parse_targets
-from kcli.reassignments.plan.throttle_claims import Claims, Throttle
+from kcli.reassignments.plan.throttle_claims import Claims
 
 AUTO = "auto"
 # The entries of a cluster that are searched for runs to resume, and for their throttles and cordons. Each may be large.
@@ -32,14 +33,6 @@ def new_entry(
     plan = tuple(targets)
     ids = {topic: topic_ids[topic] for topic in sorted({target.topic for target in plan})}
     return RecordedReassignment("", cluster_id, journal.timestamp(), plan, tuple(former), action, topic_ids=ids)
-
-
-def with_throttle(entry: RecordedReassignment, throttle: Throttle) -> RecordedReassignment:
-    return entry._replace(throttle=_stored_rate(throttle), claims=throttle.claims)
-
-
-def _stored_rate(throttle: Throttle) -> int | str | None:
-    return AUTO if throttle.auto else throttle.rate
 
 
 def save(entry: RecordedReassignment) -> str | None:
@@ -61,6 +54,8 @@ def save(entry: RecordedReassignment) -> str | None:
         "topic_ids": entry.topic_ids,
         "max_disk": entry.max_disk,
         "throttle": entry.throttle,
+        "limits": entry.limits,
+        "stop_requested": entry.stop_requested,
         "claims": _claims_document(entry.claims),
     }
     if not entry.id:
@@ -70,13 +65,18 @@ def save(entry: RecordedReassignment) -> str | None:
     return entry.id
 
 
-def record_throttle(entry: str | None, throttle: Throttle) -> None:
-    if entry is not None:
-        JOURNAL.complete(entry, throttle=_stored_rate(throttle), claims=_claims_document(throttle.claims))
+def record_throttle(entry: str, bytes_per_s: int | None, claims: Claims) -> None:
+    JOURNAL.complete(entry, throttle=bytes_per_s, claims=_claims_document(claims))
 
 
 def record_claims(entry: str, claims: Claims) -> None:
     JOURNAL.complete(entry, claims=_claims_document(claims))
+
+
+def record_end(entry: str, broker: int) -> None:
+    """Record that the demotion or the drain of a broker is over. Raises ChangeRefused."""
+    guard.approve_change()
+    JOURNAL.complete(entry, ended=sorted({*JOURNAL.read(entry).ended, broker}))
 
 
 def forget_cordons(entry: str, brokers: Collection[int]) -> None:
@@ -140,8 +140,11 @@ def _read(entry: str, document: Document) -> RecordedReassignment:
         topic_ids=document.get("topic_ids"),
         max_disk=document.get("max_disk"),
         throttle=document.get("throttle"),
+        limits=document.get("limits", {}),
+        stop_requested=document.get("stop_requested", False),
         claims=claims,
         demoted=tuple(document.get("demoted", ())),
+        ended=tuple(document.get("ended", ())),
     )
 
 

@@ -61,6 +61,7 @@ class Policy(NamedTuple):
     max_disk   the part of a log directory that moves may fill
     excluded   the brokers that keep the replicas and leaders that they have, and get no others
     demoted    the brokers that lead only what no other broker can lead
+    drained    the brokers that get no replicas, although they have no cordon
     rules      by topic
     """
 
@@ -69,6 +70,7 @@ class Policy(NamedTuple):
     excluded: frozenset[int] = frozenset()
     demoted: frozenset[int] = frozenset()
     rules: Mapping[str, TopicRule] = {}
+    drained: frozenset[int] = frozenset()
 
 
 class ReplicaLayout(NamedTuple):
@@ -107,7 +109,7 @@ class ReplicaLayout(NamedTuple):
     @property
     def eligible_brokers(self) -> frozenset[int]:
         """The brokers that may get replicas, if necessary."""
-        return frozenset(self.brokers.keys() - self.cordoned - self.policy.excluded)
+        return frozenset(self.brokers.keys() - self.cordoned - self.policy.drained - self.policy.excluded)
 
     @property
     def open_brokers(self) -> frozenset[int]:

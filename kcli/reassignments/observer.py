@@ -2,12 +2,13 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, Topic, TopicPartition
 from kcli.client.model.moves import LogDirectory, TargetReplicas
-from kcli.errors import Failure
+from kcli.errors import Failure, Unreachable
 from kcli.reassignments import queries, throttles
 from kcli.reassignments.layout import query_release, unregistered_brokers
 from kcli.reassignments.plan.controller_rules import Controller
@@ -35,6 +36,7 @@ class Observer:
         self._alive = frozenset[int]()
         self._rounds_to_survey = 0
         self._rounds = 0
+        self._metadata_source: int | None = None  # None: any broker
         # For each broker with several log directories, the replicas that it was last seen to move between them.
         self._relocating = dict[int, set[TopicPartition]]()
         self.surveyed_topics: tuple[Topic, ...] = ()
@@ -45,18 +47,23 @@ class Observer:
         finished: Collection[TopicPartition] = (),
         *,
         is_suspicious: bool = False,
+        is_contradicted: bool = False,
     ) -> Observation:
         """Raises Failure.
 
-        finished       the partitions whose sizes and log directories do not matter any more
-        is_suspicious  whether the last survey has found trouble, which a second one has to confirm
+        finished         the partitions whose sizes and log directories do not matter any more
+        is_suspicious    whether the last survey has found trouble, which a second one has to confirm
+        is_contradicted  whether the last metadata may have been stale. From now on, the next broker provides it
         """
         moves = {move.key: move for move in self._admin.list_partition_reassignments()}
         alive = frozenset(broker.id for broker in self._admin.describe_cluster().brokers)
         self._rounds_to_survey -= 1
         is_survey = self._surveys and (self._rounds_to_survey <= 0 or is_suspicious or alive != self._alive)
         self._alive = alive
-        topics = self._survey() if is_survey else self._admin.describe_topics(self._topic_names)
+        if is_contradicted:
+            later = [broker for broker in alive if self._metadata_source is not None and broker > self._metadata_source]
+            self._metadata_source = min(later or alive, default=None)
+        topics = self._survey() if is_survey else self.describe_topics(self._topic_names)
         # Skipping a topic counts as success, so a single response does not decide that it is gone.
         if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
             topics += self._admin.describe_topics(missing)
@@ -87,8 +94,16 @@ class Observer:
             silent=frozenset(unanswered).union(broker for broker in log_dirs if log_dirs[broker] is None),
         )
 
+    def describe_topics(self, names: Sequence[str] | None) -> tuple[Topic, ...]:
+        """These topics, or all for None, from the broker whose metadata has last agreed with the controller."""
+        if self._metadata_source is not None and self._metadata_source in self._alive:
+            with suppress(Unreachable), self._admin.within(queries.QUERY_TIMEOUT_MS):
+                return self._admin.describe_topics_at(self._metadata_source, names)
+        self._metadata_source = None
+        return self._admin.describe_topics(names)
+
     def _survey(self) -> tuple[Topic, ...]:
-        self.surveyed_topics = self._admin.describe_topics()
+        self.surveyed_topics = self.describe_topics(None)
         count = sum(len(topic.partitions) for topic in self.surveyed_topics)
         self._rounds_to_survey = count // max(SURVEYED_PARTITIONS_PER_ROUND, len(self._keys))
         return self.surveyed_topics
@@ -103,17 +118,18 @@ class Observer:
         for broker in sorted(replicas.keys() & self._alive):
             relocating = self._relocating.get(broker)
             is_full = relocating is not None and (is_due or broker in own)
-            directories = self._log_dirs(broker, None if is_full else replicas[broker].union(relocating or ()))
+            directories = self.log_dirs(broker, None if is_full else replicas[broker].union(relocating or ()))
             if directories and len(directories) > 1:
                 if relocating is None:
-                    directories = self._log_dirs(broker, None)
+                    directories = self.log_dirs(broker, None)
                 if directories:
                     self._relocating[broker] = {replica.key for replica in future_replica_sizes({broker: directories})}
             log_dirs[broker] = directories
         self._rounds += 1
         return log_dirs
 
-    def _log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:
+    def log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:
+        """None if the broker does not respond, and no directories if the cluster does not describe them."""
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
                 return self._admin.describe_log_dirs(broker, partitions=partitions)

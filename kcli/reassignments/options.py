@@ -7,19 +7,18 @@ from typing import TypeVar
 
 import click
 
+from kcli.client.model.moves import RunLimits
 from kcli.command_line.options import together
 from kcli.errors import Usage
-from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.apply_options import NO_THROTTLE, ApplyOptions, parse_rate_option, parse_throttle
 from kcli.reassignments.journal import AUTO
 from kcli.reassignments.model import MAX_DISK
 from kcli.reassignments.plan.copies import MOVES_PER_BROKER
-from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, Pace
-from kcli.reassignments.throttles import parse_rate_option
+from kcli.reassignments.plan.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, NEVER, UNDER_REPLICATED
 from kcli.text.quantities import parse_share
 
 Result = TypeVar("Result")
 Number = TypeVar("Number", int, float)
-ABORT_CONDITIONS = ("under-replicated", "none")
 INTERVAL_MS = 1000
 
 
@@ -46,21 +45,18 @@ def number_callback(
 PACE_OPTIONS = (
     click.option(
         "--throttle",
-        default="-1",
         metavar="BYTES/S",
-        help=f"Replication throttle, such as 5000000, 50MB or 1GiB/s. '{AUTO}' adapts to replica lag.",
+        help=f"Replication throttle, such as 5000000 or 50MB; '{AUTO}' adapts to replica lag; '{NO_THROTTLE}'.",
     ),
     click.option(
         "--moves-per-broker",
         type=click.IntRange(1),
-        default=MOVES_PER_BROKER,
         metavar="N",
         help=f"Maximum concurrent reassignments (1 MB or larger) per broker. Default: {MOVES_PER_BROKER}.",
     ),
     click.option(
         "--batch-size",
         type=click.IntRange(1),
-        default=BATCH_SIZE,
         metavar="N",
         help=f"Maximum concurrent reassignments in the cluster. Default: {BATCH_SIZE}.",
     ),
@@ -79,16 +75,14 @@ PACE_OPTIONS = (
     ),
     click.option(
         "--abort-on",
-        type=click.Choice(ABORT_CONDITIONS),
-        default=ABORT_CONDITIONS[0],
-        help=f"Cancel the run if partitions outside the plan become under-replicated. Default: {ABORT_CONDITIONS[0]}.",
+        type=click.Choice([UNDER_REPLICATED, NEVER]),
+        help="If other partitions become under-replicated: cancel the run, or ignore it. Default: pause the run.",
     ),
     click.option(
         "--broker-timeout",
         type=click.IntRange(1),
-        default=BROKER_TIMEOUT_MS,
         metavar="MS",
-        help=f"How long a reassignment may wait for a broker or disk space. Default: {BROKER_TIMEOUT_MS}.",
+        help=f"How long a reassignment may wait for a broker, the cluster or disk space. Default: {BROKER_TIMEOUT_MS}.",
     ),
     click.option(
         "--interval",
@@ -99,7 +93,7 @@ PACE_OPTIONS = (
     ),
 )
 OTHER_OPTIONS = (
-    click.option("--watch", is_flag=True, help="Show progress: bytes copied, throughput and time remaining."),
+    click.option("--watch", is_flag=True, help="Print the progress from the start, even without a terminal."),
     click.option("--no-elections", is_flag=True, help="Skip the preferred leader election after each reassignment."),
     click.option("--force", is_flag=True, help="Proceed even if the plan is outdated or for another cluster."),
 )
@@ -123,21 +117,29 @@ def with_pace_options(function: Callable[..., Result]) -> Callable[..., Result]:
     @wraps(function)
     def run(
         *,
-        throttle: str,
-        moves_per_broker: int,
-        batch_size: int,
+        throttle: str | None,
+        moves_per_broker: int | None,
+        batch_size: int | None,
         max_moving_bytes: str | None,
         max_disk: float | None,
-        abort_on: str,
-        broker_timeout: int,
+        abort_on: str | None,
+        broker_timeout: int | None,
         interval: int,
         **values: object,
     ) -> Result:
-        max_bytes = None if max_moving_bytes is None else parse_rate_option("max-moving-bytes", max_moving_bytes)
-        pace = Pace(batch_size, max_bytes, abort_on == ABORT_CONDITIONS[0], broker_timeout, moves_per_broker)
-        is_auto = throttle.strip().lower() == AUTO
-        rate = -1 if is_auto else parse_rate_option("throttle", throttle)
-        apply_options = ApplyOptions(pace, rate, interval_ms=interval, auto_throttle=is_auto, disk_limit=max_disk)
+        limits = RunLimits()
+        if batch_size is not None:
+            limits["batch_size"] = batch_size
+        if max_moving_bytes is not None:
+            limits["max_moving_bytes"] = parse_rate_option("max-moving-bytes", max_moving_bytes)
+        if abort_on is not None:
+            limits["abort_on"] = abort_on
+        if broker_timeout is not None:
+            limits["broker_timeout_ms"] = broker_timeout
+        if moves_per_broker is not None:
+            limits["moves_per_broker"] = moves_per_broker
+        rate = None if throttle is None else parse_throttle(throttle)
+        apply_options = ApplyOptions(limits, rate, disk_limit=max_disk, interval_ms=interval)
         return function(apply_options=apply_options, **values)
 
     decorated: Callable[..., Result] = together(*PACE_OPTIONS)(run)

@@ -5,13 +5,16 @@ from collections.abc import Callable
 from typing import ParamSpec, TypeVar
 
 from kcli.client.model.moves import PlanProgress
+from kcli.clock import wall_clock_ms
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, Refused, exception_class
 from kcli.printing import is_text_output, line_width, print_message
-from kcli.reassignments import render_batches
+from kcli.reassignments import render_runs
+from kcli.text.format_timestamps import format_utc
 
 Parameters = ParamSpec("Parameters")
 Result = TypeVar("Result")
+LOG_INTERVAL_MS = 30_000
 
 
 class PlainFailure(Failure):
@@ -43,15 +46,29 @@ def with_kafka_errors(function: Callable[Parameters, Result]) -> Callable[Parame
 
 
 class ProgressBar(ProgressLine):
-    """The progress of a plan: a bar on a terminal, else a line whenever something has changed."""
+    """The progress of reassignments: a bar on a terminal, and otherwise a line with a timestamp now and then.
 
-    _last_line = ""
+    is_requested  whether a log gets the first line at once. Otherwise a short wait prints nothing there
+    """
 
-    def update(self, progress: PlanProgress) -> None:
+    def __init__(self, *, is_requested: bool = False) -> None:
+        super().__init__()
+        self._is_requested = is_requested
+        self._line_due_ms: int | None = None
+
+    def is_line_due(self, now_ms: int) -> bool:
+        """Whether an update would be shown. `now_ms` comes from a monotonic clock."""
+        if self._line_due_ms is None:
+            self._line_due_ms = now_ms if self._is_requested else now_ms + LOG_INTERVAL_MS
+        return self.is_terminal or now_ms >= self._line_due_ms
+
+    def update(self, progress: PlanProgress, now_ms: int) -> None:
+        text = render_runs.bar(progress, line_width()) if self.is_terminal else render_runs.progress(progress)
+        self.update_text(text, now_ms)
+
+    def update_text(self, text: str, now_ms: int) -> None:
         if self.is_terminal:
-            self.show(render_batches.bar(progress, line_width()))
-            return
-        line = render_batches.progress(progress)
-        if line != self._last_line:
-            print_message(line)
-        self._last_line = line
+            self.show(text)
+        elif self.is_line_due(now_ms):
+            self._line_due_ms = now_ms + LOG_INTERVAL_MS
+            print_message(f"[{format_utc(wall_clock_ms(), 'seconds')}] {text}")

@@ -1,19 +1,21 @@
-"""What every plan for a cluster has to respect: its placement rules, and the demotions that are in effect."""
+"""What every plan for a cluster has to respect: placement rules, a default throttle, and brokers in maintenance."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cache
 from typing import Any, NamedTuple
 
-from kcli.changes.journal import entry_path
+from kcli.changes.journal import entry_order, entry_path
 from kcli.client.connection import Connection, contexts
 from kcli.client.connection.properties import parse_addresses
 from kcli.client.model.moves import RecordedReassignment
 from kcli.errors import Failure
 from kcli.files import documents
+from kcli.reassignments.apply_options import parse_throttle
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.model import PlacementRule, Policy, ReplicaLayout
-from kcli.reassignments.plan.demotion import lasting_demotions
+from kcli.reassignments.plan import maintenance
+from kcli.reassignments.plan.maintenance import EntriesByBroker
 from kcli.reassignments.plan.replica_placement import with_rules
 
 
@@ -29,7 +31,7 @@ def placement_rules(path: str | None, connection: Connection) -> RulesFile | Non
     """The rules of --rules, or else those of the connection's context."""
     if path is not None:
         return RulesFile(path, None, read_rules(path))
-    context = _context_with_rules(connection)
+    context = _context_with(contexts.PLACEMENT_RULES, connection)
     if context is None:
         return None
     name, path = context
@@ -40,11 +42,11 @@ def placement_rules(path: str | None, connection: Connection) -> RulesFile | Non
         raise
 
 
-def _context_with_rules(connection: Connection) -> tuple[str, str] | None:
-    """The name of a context and its rules. They also apply where its address is typed in place of its name."""
-    for name, settings in sorted(contexts.contexts_with(contexts.PLACEMENT_RULES).items()):
+def _context_with(key: str, connection: Connection) -> tuple[str, str] | None:
+    """The name of a context and its value for `key`, which also applies where the context's address is typed."""
+    for name, settings in sorted(contexts.contexts_with(key).items()):
         if name == connection.context or (connection.context is None and _has_address(settings, connection)):
-            return name, settings[contexts.PLACEMENT_RULES]
+            return name, settings[key]
     return None
 
 
@@ -68,24 +70,59 @@ def _parse_rule(row: Mapping[str, Any]) -> PlacementRule:
     )
 
 
+def default_throttle(connection: Connection | None) -> int | str | None:
+    """The throttle of the connection's context. Raises Failure: it is no throttle."""
+    context = connection and _context_with(contexts.THROTTLE, connection)
+    if context is None:
+        return None
+    name, text = context
+    try:
+        return parse_throttle(text)
+    except Failure:
+        message = f"The throttle '{text}' of the context '{name}' is not a rate"
+        raise Failure(message, "To replace it:", command=("context", "set", name, "--throttle", "50MB")) from None
+
+
 def standing_policy(connection: Connection | None, cluster_id: str | None, layout: ReplicaLayout) -> Policy:
     """The policy for commands without options for it. Raises Failure: the context's rules cannot be read."""
     if rules_file := connection and placement_rules(None, connection):
         layout = with_rules(layout, rules_file.rules)
-    return layout.policy._replace(demoted=frozenset(demotions(cluster_id, layout)))
+    return with_maintenance(layout, cluster_id).policy
 
 
-def demotions(cluster_id: str | None, layout: ReplicaLayout) -> dict[int, str]:
-    """The brokers that were demoted from this machine and still are, each with the entry whose rollback ends that."""
-    entries = [entry for entry in _entries_with('"demoted"') if entry.cluster_id == cluster_id]
-    if not entries:
-        return {}
-    return lasting_demotions(entries, _entries_with('"rollback"'), layout)
+def with_maintenance(layout: ReplicaLayout, cluster_id: str | None) -> ReplicaLayout:
+    """The layout with the brokers that were demoted or drained from this machine, and still are."""
+    return layout.with_policy(
+        demoted=maintenance.demoted_brokers(maintenance.demotion_entries(demotions(cluster_id)), layout),
+        drained=maintenance.drained_brokers(drain_entries(cluster_id), layout),
+    )
 
 
-def _entries_with(word: str) -> Iterator[RecordedReassignment]:
+def demoted_after(entry_id: str, cluster_id: str | None) -> frozenset[int]:
+    """The brokers whose demotion is newer than a journal entry, and is still in effect."""
+    return frozenset(maintenance.demotion_entries(_entries_in_effect('"demoted"', cluster_id, after=entry_id)))
+
+
+def demotions(cluster_id: str | None) -> list[RecordedReassignment]:
+    """The demotions that were not rolled back, the newest last. That includes those that have been ended."""
+    return _entries_in_effect('"demoted"', cluster_id)
+
+
+def drain_entries(cluster_id: str | None) -> EntriesByBroker:
+    return maintenance.drain_entries(_entries_in_effect('"cordons": {"', cluster_id))
+
+
+def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None = None) -> list[RecordedReassignment]:
+    """The entries of a cluster that contain this text and were not rolled back, the newest last."""
+    entry_ids = [entry for entry in JOURNAL.ids() if after is None or entry_order(entry) > entry_order(after)]
+    entries = [entry for entry in _entries_with(word, entry_ids) if entry.cluster_id == cluster_id]
+    undone = {rollback.undoes for rollback in _entries_with('"rollback"', entry_ids)} if entries else set()
+    return [entry for entry in entries if entry.id not in undone]
+
+
+def _entries_with(word: str, entry_ids: Iterable[str]) -> Iterator[RecordedReassignment]:
     """Parsing a year of large entries would take longer than planning. `history` reports those that are unreadable."""
-    for entry in JOURNAL.ids():
+    for entry in entry_ids:
         with suppress(OSError, Failure):
             if _contains(entry_path(JOURNAL.tool, entry), word):
                 yield JOURNAL.read(entry)

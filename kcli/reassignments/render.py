@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import (
     ANY,
-    CopyProgress,
     DirectoryMoveStatus,
     LeftoverThrottles,
     MoveStatus,
@@ -206,20 +205,8 @@ def listed(moves: Iterable[Reassignment]) -> str:
     return "".join(f"{line}\n" for line in ["Current partition reassignments:", *rows])
 
 
-def progress(copying: CopyProgress) -> str:
-    percentage = f" ({100 * copying.copied // copying.total}%)" if copying.total else ""
-    return f"{copying.copied} of {copying.total} bytes copied{percentage} to {copying.replicas} new replica(s)"
-
-
-def leftover_throttles(leftover: LeftoverThrottles, unthrottle_command: str) -> list[str]:
-    """That throttles are set, and how to clear them; empty if there are none."""
-    places = _places(leftover)
-    if not places:
-        return []
-    return [
-        f"Throttles are set on {places}, and no reassignment is in progress.",
-        f"Clear them with: {unthrottle_command}",
-    ]
+def idle_throttles(places: LeftoverThrottles) -> str:
+    return f"Throttles are set on {_places(places)}, and no reassignment is in progress."
 
 
 def throttle_of_dead_broker(broker: int, unthrottle_command: str) -> str:

@@ -1,7 +1,7 @@
 """The loop that reconciles a cluster with a goal: observe, decide (plan/reconcile.py), send the requests.
 
-A first run, a resumed run, a rollback and `stop` differ only in their goal. The claims of throttles are in the journal
-before the throttles change, so a run can be killed at any moment.
+A first run, a resumed run, a rollback and `stop` differ only in their goal. Each round reads the journal entry, and
+the claims of throttles are in that entry before the throttles change, so a run can be killed at any moment.
 """
 
 import time
@@ -11,17 +11,24 @@ from collections.abc import Collection, Mapping, Sequence
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ReplicaKey
+from kcli.command_line import suggestions
 from kcli.errors import ClusterChanged, Failure, Refused
 from kcli.printing import print_message
-from kcli.reassignments import cordons, journal, queries, render_batches, throttles
+from kcli.reassignments import cordons, queries, render_runs, throttles
 from kcli.reassignments.copy_watch import CopyWatch
+from kcli.reassignments.goal_check import GoalCheck
+from kcli.reassignments.journal import AUTO
+from kcli.reassignments.live_entry import LiveEntry
 from kcli.reassignments.log_dir_moves import cancel_log_dir_moves
 from kcli.reassignments.observer import Observer
-from kcli.reassignments.plan import reconcile
+from kcli.reassignments.plan import reconcile, throttle_claims
+from kcli.reassignments.plan.auto_throttle import AutoThrottle
+from kcli.reassignments.plan.next_batch import Pace
 from kcli.reassignments.plan.observation import Observation
-from kcli.reassignments.plan.reconcile import Decision, Goal, RunState, Start, Submission, Wait
+from kcli.reassignments.plan.run_state import Decision, Goal, RunState, Start, Submission
 from kcli.reassignments.plan.throttle_claims import ConfigChanges, Throttle
-from kcli.reassignments.stop_requests import StopRequests
+from kcli.reassignments.plan.waits import Wait
+from kcli.reassignments.stop_requests import StoppedByCommand, StopRequests
 from kcli_protocol.errors import ErrorCode
 
 # How long requests may fail for a reason that passes: longer than a broker takes to restart, or a controller to change.
@@ -31,7 +38,8 @@ FAILING_MS = 60_000
 class Run:
     """The rounds of one process.
 
-    entry         the id of the journal's entry; None if there is none
+    entry         the journal entry; None if there is none
+    check         runs when the plan is done
     watch         measures and reports the copies; without it the run prints no moves
     lifts_cordon  whether the controller may still reject a move because of a cordon that was just lifted
     partitions    those whose throttled replicas are removed from the claimed lists at the end, beside the run's own
@@ -44,7 +52,8 @@ class Run:
         goal: Goal,
         first: Decision,
         *,
-        entry: str | None = None,
+        entry: LiveEntry | None = None,
+        check: GoalCheck | None = None,
         watch: CopyWatch | None = None,
         lifts_cordon: bool = False,
         partitions: Collection[TopicPartition] = (),
@@ -53,17 +62,21 @@ class Run:
         self._observer = observer
         self._goal = goal
         self._entry = entry
+        self._check = check
         self._watch = watch
         self._lifts_cordon = lifts_cordon
         self._partitions = {*partitions, *(target.key for target in first.state.targets)}
         self._failing_since_ms: int | None = None
         self._reported_waits = set[Wait]()
+        self._reported_lower_rates = set[int]()
+        self._reported_overflows = set[TopicPartition]()
         self.decision = first
         self.state = first.state
         self.has_changed_replicas = False
         self.cancelled = set[TopicPartition]()
         self.refused_cancellations = dict[TopicPartition, Refused]()
-        self.elected = list[TopicPartition]()
+        self.elected = set[TopicPartition]()
+        self.rejected_elections = dict[TopicPartition, Refused]()
         self.cleared = throttles.ClearedThrottles()
 
     def complete(self, stop_requests: StopRequests, interval_ms: int) -> None:
@@ -73,20 +86,21 @@ class Run:
             stop_requests.sleep(interval_ms / 1000)
 
     def step(self, time_ms: int) -> bool:
-        """Play a round, and return whether the run is finished. Raises Failure, unless it may pass."""
+        """Play a round, and return whether the run is finished. Raises Stopped; Failure, unless it may pass."""
         try:
             self._round(time_ms)
+            is_finished = self.decision.is_finished and self._is_goal_checked(time_ms)
         except Failure as failure:
             if not queries.is_transient(failure):
                 raise
             if self._failing_since_ms is None:
                 self._failing_since_ms = time_ms
-                print_message(render_batches.retrying(failure.message, FAILING_MS))
+                print_message(render_runs.retrying(failure.message, FAILING_MS))
             if time_ms - self._failing_since_ms >= FAILING_MS:
                 raise
             return False
         self._failing_since_ms = None
-        return self.decision.is_finished
+        return is_finished
 
     def halt(self, cause: Exception) -> list[TopicPartition]:
         """End a run that is not finished. Returns the partitions that may be moving; their throttle stays."""
@@ -99,6 +113,7 @@ class Run:
                 cluster = self._observer.observe(self.state.targets, self.state.placed)
                 self.decision = reconcile.decide(self._goal, self.state, cluster, monotonic_ms())
                 moving = {copy.key for copy in self.decision.moving} | ({*unconfirmed} - {*self.decision.done})
+                moving |= {*self.decision.left_running}
                 if not moving:
                     self._release_throttles()
         except Failure as failure:
@@ -106,15 +121,21 @@ class Run:
         return sorted(moving)
 
     def _round(self, time_ms: int) -> None:
-        is_suspicious = self._goal.pace.abort and bool(self.state.suspected)
-        cluster = self._observer.observe(self.state.targets, self.state.placed, is_suspicious=is_suspicious)
+        health = self.state.health
+        cluster = self._observer.observe(
+            self.state.targets,
+            self.state.placed,
+            is_suspicious=bool(health.suspected - health.confirmed),
+            is_contradicted=bool(self.state.contradictions),
+        )
+        # Commands change the entry before the cluster. So an entry that is read last explains what the cluster shows.
+        self._follow_entry()
         former = self.state
         self.decision = reconcile.decide(self._goal, former, cluster, time_ms)
         self.state = self.decision.state
         self._report(former, cluster)
         actions = self.decision.actions
-        if any(actions.config_changes) or _owned(former.throttle) != _owned(self.state.throttle):
-            journal.record_throttle(self._entry, self.state.throttle)
+        self._record_claims()
         self._cancel(actions.cancel, actions.cancel_relocations)
         for changes in actions.config_changes:
             self._change_throttles(changes, former.throttle)
@@ -125,18 +146,61 @@ class Run:
         if self.decision.is_finished:
             self._release_throttles()
 
+    def _follow_entry(self) -> None:
+        """Take over what other commands on this machine have recorded. Raises StoppedByCommand."""
+        if self._entry is None:
+            return
+        demoted = self._entry.later_demotions()
+        if demoted - self._goal.demoted:
+            print_message(render_runs.newly_demoted(sorted(demoted - self._goal.demoted)))
+        self._goal = self._goal._replace(demoted=demoted)
+        entry = self._entry.read_if_changed()
+        if entry is None:
+            return
+        self._goal = self._goal._replace(pace=Pace(**entry.limits), max_disk=entry.max_disk or self._goal.max_disk)
+        previous = self.state.throttle
+        throttle = previous._replace(claims=entry.claims)
+        if entry.throttle == AUTO:
+            throttle = throttle.with_auto(previous.auto or AutoThrottle.above(0))
+        elif not isinstance(entry.throttle, str) and (previous.auto or entry.throttle != previous.rate):
+            throttle = throttle._replace(rate=entry.throttle, auto=None)
+            print_message(render_runs.throttle_adopted(throttle.rate, was_auto=bool(previous.auto)))
+        self.state = self.state._replace(throttle=throttle)
+        if entry.stop_requested:
+            raise StoppedByCommand
+
+    def _record_claims(self) -> None:
+        if self._entry:
+            self._entry.record_claims(self.state.throttle.claims)
+
+    def _is_goal_checked(self, time_ms: int) -> bool:
+        if self._check is None or self.state.is_stopping:
+            return True
+        self._elect(self._check.step(self._goal, self.decision, self.elected, self.rejected_elections, time_ms))
+        return self._check.is_finished
+
     def _report(self, former: RunState, cluster: Observation) -> None:
         state = self.state
+        throttle = state.throttle
         waits = self.decision.waits
-        lines = [render_batches.waiting(wait, waits[wait]) for wait in waits if wait not in self._reported_waits]
+        lines = []
+        if state.health.confirmed and not former.health.confirmed:
+            dead = sorted(self._goal.alive_at_start.difference(cluster.controller.alive))
+            lines.append(render_runs.unhealthy(sorted(state.health.confirmed), dead, is_stopping=state.is_stopping))
+        elif state.is_stopping and not former.is_stopping:
+            lines.append("Stopped: somebody else has cancelled all reassignments that this run had in progress.")
+        lines += [render_runs.waiting(wait, waits[wait]) for wait in waits if wait not in self._reported_waits]
         self._reported_waits = {*waits}
-        if state.throttle.fixed_rate != former.throttle.fixed_rate or state.throttle.auto != former.throttle.auto:
-            lines.append(render_batches.throttle_adopted(state.throttle.rate, was_auto=bool(former.throttle.auto)))
-        if state.under_replicated and not former.under_replicated:
-            dead = self._goal.alive_at_start.difference(cluster.controller.alive)
-            lines.append(render_batches.stopped_for_others(sorted(state.under_replicated), sorted(dead)))
-        for key, disk in self.decision.overflows.items():
-            lines.append(render_batches.overflow(key, disk.describe(self._goal.max_disk)))
+        if throttle.was_lifted and throttle.rate is not None:
+            lines.append(render_runs.throttle_restored(throttle.rate, _throttle_command("RATE")))
+        lower_rates = throttle_claims.lower_rates(throttle, cluster.configs)
+        if {*lower_rates.values()} - self._reported_lower_rates:
+            self._reported_lower_rates.update(lower_rates.values())
+            lines.append(render_runs.lower_throttles(lower_rates, _throttle_command(str(throttle.rate))))
+        for partition, disk in self.decision.overflows.items():
+            if partition not in self._reported_overflows:
+                lines.append(render_runs.overflow(partition, disk.describe(self._goal.max_disk)))
+        self._reported_overflows = {*self.decision.overflows}
         for line in lines:
             print_message(line)
 
@@ -150,7 +214,7 @@ class Run:
         cancelled = sorted({key for key in keys if responses[key] is None} | {replica.key for replica in relocations})
         self.cancelled.update(cancelled)
         if cancelled and self._watch:
-            print_message(f"Cancelled the reassignments in progress: {render_batches.names(cancelled)}.")
+            print_message(f"Cancelled the reassignments in progress: {render_runs.names(cancelled)}.")
         refusals = _final_refusals(responses, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
         self.refused_cancellations |= refusals
         reasons = {key: f"The reassignment cannot be cancelled: {refusal.message}" for key, refusal in refusals.items()}
@@ -166,7 +230,7 @@ class Run:
             claims = {key: claim for key, claim in throttle.claims.items() if key not in rejected}
             claims |= {key: former.claims[key] for key in rejected.keys() & former.claims.keys()}
             self.state = self.state._replace(throttle=throttle._replace(claims=claims))
-            journal.record_throttle(self._entry, self.state.throttle)
+            self._record_claims()
             raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))
         for refusal in refusals.values():
             raise refusal
@@ -177,9 +241,10 @@ class Run:
         unknown = self.state.throttle.use.config_keys - cluster.configs.keys()
         if self.state.throttle.rate is not None:
             throttles.check_readable(self._admin, unknown, cluster.controller.alive)
+        self._follow_entry()  # the requests since the last look at the entry may have taken long
         if self._watch:
             keys = [start.copy.key for start in starts]
-            print_message(render_batches.submitted(keys, len(self.decision.waiting) - len(keys)))
+            print_message(render_runs.submitted(keys, len(self.decision.waiting) - len(keys)))
         had_changed_replicas = self.has_changed_replicas
         self.has_changed_replicas = True
         sent = {start.copy.key: Submission(start.copy.relocating, is_confirmed=False) for start in starts}
@@ -227,7 +292,7 @@ class Run:
         return self._admin.alter_partition_reassignments(targets) if targets else {}
 
     def _elect(self, keys: Sequence[TopicPartition]) -> None:
-        """The replicas are in place without this step, so a rejection is only reported."""
+        """The replicas are in place without this step. `GoalCheck` decides whether a rejection fails the run."""
         if not keys:
             return
         try:
@@ -236,10 +301,9 @@ class Run:
             responses = dict.fromkeys(keys, refusal)
         refusals = _final_refusals(responses, ErrorCode.ELECTION_NOT_NEEDED)
         answered = [key for key, refusal in responses.items() if not (refusal and queries.is_transient(refusal))]
-        self.elected += [key for key in answered if key not in refusals]
+        self.elected.update(key for key in answered if key not in refusals)
         self.state = self.state._replace(elections_tried=self.state.elections_tried.union(answered))
-        for line in render_batches.not_elected({key: refusal.message for key, refusal in refusals.items()}):
-            print_message(line)
+        self.rejected_elections |= refusals
         _raise_transient(responses)
 
     def _release_throttles(self) -> None:
@@ -248,15 +312,14 @@ class Run:
             return
         cleared = throttles.release(self._admin, throttle.claims, self._partitions)
         self.cleared = throttles.ClearedThrottles(self.cleared.places).together_with(cleared)
-        self.state = self.state._replace(throttle=throttle._replace(claims={**cleared.superseded, **cleared.claims}))
-        journal.record_throttle(self._entry, self.state.throttle)
+        self.state = self.state._replace(throttle=throttle._replace(claims=cleared.claims))
+        self._record_claims()
         if cleared.transient_failure and self.decision.is_finished:
             raise cleared.transient_failure
 
 
-def _owned(throttle: Throttle) -> tuple[object, ...]:
-    """What the journal has to know of a throttle."""
-    return throttle.fixed_rate, {key: claim._replace(previous=None) for key, claim in throttle.claims.items()}
+def _throttle_command(rate: str) -> str:
+    return suggestions.suggest_command("reassign", "throttle", rate)
 
 
 def _final_refusals(

@@ -5,16 +5,25 @@ import time
 from types import FrameType, TracebackType
 from typing import Self
 
+from kcli.errors import FAILED
+
 EXIT_CODES = {signal.SIGHUP: 129, signal.SIGINT: 130, signal.SIGTERM: 143}
 MAX_SIGNALS = 3  # the third one also interrupts the clean-up
 
 
 class Stopped(Exception):
-    """A signal has arrived. `exit_code` is the code that shells expect after this signal."""
+    """The run has to end now. After a signal, `exit_code` is the code that shells expect."""
 
     def __init__(self, exit_code: int) -> None:
         super().__init__(exit_code)
         self.exit_code = exit_code
+
+
+class StoppedByCommand(Stopped):
+    """`stop` or `rollback` has asked the run to end, through its journal entry."""
+
+    def __init__(self) -> None:
+        super().__init__(FAILED)
 
 
 class StopRequests:

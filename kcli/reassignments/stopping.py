@@ -1,17 +1,18 @@
 """Stop moves in progress, whoever has started them: the loop of run.py, with the present replicas as its goal."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, RecordedReassignment, ReplicaKey, TargetReplicas
-from kcli.reassignments import journal, throttles
+from kcli.reassignments import journal, live_entry, throttles
 from kcli.reassignments.journal import JOURNAL
+from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.observer import Observer
 from kcli.reassignments.plan import entries, throttle_claims
 from kcli.reassignments.plan.partition_status import replicas_if_cancelled
-from kcli.reassignments.plan.reconcile import Decision, Goal, RunState
+from kcli.reassignments.plan.run_state import Decision, Goal, RunState
 from kcli.reassignments.plan.throttle_claims import Throttle
 from kcli.reassignments.run import Run
 
@@ -53,6 +54,26 @@ def half_stopped_partitions(admin: Admin) -> list[TopicPartition]:
     ]
 
 
+def stop_runs(
+    admin: Admin,
+    runs: Collection[RecordedReassignment],
+    moves: Iterable[Reassignment],
+    relocating: Iterable[ReplicaKey],
+) -> tuple[list[Reassignment], dict[ReplicaKey, str]]:
+    """End these runs. Returns the moves and relocations to cancel, including any that the runs have just begun."""
+    live_entry.stop_runs([run.id for run in runs])
+    partitions = {target.key for run in runs for target in run.plan}
+    partitions |= {move.key for move in moves} | {replica.key for replica in relocating}
+    return (
+        [move for move in active_moves(admin) if move.key in partitions],
+        {replica: path for replica, path in log_dir_moves_in_progress(admin).items() if replica.key in partitions},
+    )
+
+
+def active_moves(admin: Admin) -> list[Reassignment]:
+    return [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
+
+
 def begin_stop(
     admin: Admin,
     moves: Sequence[Reassignment],
@@ -81,5 +102,5 @@ def begin_stop(
     configs, _ = throttles.read_throttles(admin, cluster.controller.alive, names)
     claims = throttle_claims.claims_of_listed_moves(moves, configs, {broker for _, _, broker in relocating})
     foreign_claims = {key: claims[key] for key in claims.keys() - entries.unreleased_claims(history).keys()}
-    state = RunState(targets, Throttle(claims=foreign_claims, seen=configs))
+    state = RunState(targets, Throttle(claims=foreign_claims))
     return Stop(Run(admin, observer, goal, Decision(state), partitions=replicas.keys()), history, half_stopped)

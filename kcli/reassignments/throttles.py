@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
+from kcli import guard
 from kcli.brokers.offered import NOT_OFFERED, is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting, SettingChange, TopicPartition
@@ -11,7 +12,7 @@ from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPl
 from kcli.command_line import dry_runs, suggestions
 from kcli.errors import Failure, Refused, Unreachable, few_lines
 from kcli.printing import print_message, print_result
-from kcli.reassignments import journal, render
+from kcli.reassignments import journal, live_entry, render
 from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.plan import throttle_claims, throttles
 from kcli.reassignments.plan.copies import Copy, joint_throttle_warnings
@@ -21,20 +22,9 @@ from kcli.reassignments.plan.throttles import Routes, ThrottleConfigs
 from kcli.reassignments.queries import QUERY_TIMEOUT_MS, change_settings, is_transient
 from kcli.reassignments.rates import current_write_rates
 from kcli.report import Report
-from kcli.text.quantities import parse_rate
 from kcli_protocol.errors import ErrorCode
 
 NOWHERE = LeftoverThrottles((), ())
-RATE_ADVICE = "Examples: 50000000, 50MB, 1GiB/s."
-
-
-def parse_rate_option(option: str, text: str) -> int:
-    """Read bytes per second. Raises Failure: like Kafka's tool, after the connection has been opened."""
-    try:
-        return parse_rate(text)
-    except ValueError as error:
-        message = f"Cannot parse argument '{text}' of option {option}"
-        raise Failure(message, RATE_ADVICE) from error
 
 
 def read_throttles(admin: Admin, brokers: Collection[int], topics: Collection[str]) -> tuple[ThrottleConfigs, set[int]]:
@@ -140,7 +130,6 @@ class ClearedThrottles(NamedTuple):
     remaining          a line for each throttle that could not be cleared
     notes              a line about those that stay because moves need them
     claims             the claims of both kinds
-    superseded         the claims of standing rates that others have changed; a run keeps them for `--leftovers`
     transient_failure  one of the reasons, if trying again may help
     """
 
@@ -148,7 +137,6 @@ class ClearedThrottles(NamedTuple):
     remaining: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     claims: Claims = NO_CLAIMS
-    superseded: Claims = NO_CLAIMS
     transient_failure: Failure | None = None
 
     def together_with(self, other: "ClearedThrottles") -> "ClearedThrottles":
@@ -159,7 +147,6 @@ class ClearedThrottles(NamedTuple):
             remaining=tuple(dict.fromkeys((*self.remaining, *other.remaining))),
             notes=tuple(dict.fromkeys((*self.notes, *other.notes))),
             claims={**self.claims, **other.claims},
-            superseded={**self.superseded, **other.superseded},
             transient_failure=self.transient_failure or other.transient_failure,
         )
 
@@ -199,8 +186,13 @@ def clear_throttles(
     return cleared._replace(places=places)
 
 
-def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]) -> ClearedThrottles:
-    """Restore the throttles that were claimed for these partitions, as far as no move needs them. Raises Failure."""
+def release(
+    admin: Admin, claims: Claims, partitions: Collection[TopicPartition], *, is_late: bool = False
+) -> ClearedThrottles:
+    """Restore the throttles that were claimed for these partitions, as far as no move needs them. Raises Failure.
+
+    is_late  whether their run has ended earlier. What somebody has set since then stays
+    """
     moves = admin.list_partition_reassignments()
     alive = {broker.id for broker in admin.describe_cluster().brokers}
     claimed = throttle_claims.places(claims)
@@ -208,7 +200,9 @@ def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]
     configs, silent = read_throttles(admin, brokers, {*claimed.topics, *(move.topic for move in moves)})
     has_directory_rate = any(key.config == throttles.DIRECTORY_RATE for key in claims)
     relocating = {broker for _, _, broker in log_dir_moves_in_progress(admin)} if has_directory_rate else set()
-    changes, in_use, superseded = throttle_claims.release_claims(claims, partitions, configs, moves, relocating)
+    changes, in_use = throttle_claims.release_claims(
+        claims, partitions, configs, moves=moves, relocating=relocating, is_late=is_late
+    )
     # A service that has rejected a throttle also rejects its deletion. Then nothing is left to clear.
     failures: dict[ConfigKey, Failure] = {
         key: refusal
@@ -231,28 +225,30 @@ def release(admin: Admin, claims: Claims, partitions: Collection[TopicPartition]
         remaining=tuple(render.uncleared_throttle(place, reason, command) for place, reason in reasons.items()),
         notes=(render.throttle_in_use(throttle_claims.places(needed), command),) if needed else (),
         claims={key: claims[key] for key in in_use.keys() | failures.keys()},
-        superseded=superseded,
         transient_failure=next(filter(is_transient, failures.values()), None),
     )
 
 
 def release_entries(admin: Admin, entries: Iterable[RecordedReassignment]) -> ClearedThrottles:
-    """Release the claims that these entries still hold. The newest comes first, as it may have replaced the others."""
+    """Release the claims that ended runs still hold. The newest comes first, as it may have replaced the others."""
     total = ClearedThrottles()
     for entry in entries:
-        if entry.claims:
-            cleared = release(admin, entry.claims, {target.key for target in entry.plan})
+        if entry.claims and not live_entry.is_running(entry.id):
+            cleared = release(admin, entry.claims, {target.key for target in entry.plan}, is_late=True)
             journal.record_claims(entry.id, cleared.claims)
             total = total.together_with(cleared)
     return total
 
 
 def drop_claims(cluster_id: str | None, places: LeftoverThrottles) -> None:
-    """Record that all throttles of these places were cleared on request, so that no former value returns."""
+    """Record that all throttles of these places were cleared on request, so that no former value returns.
+
+    A run in progress keeps its claims, since it sets its throttle again.
+    """
     cleared = {*(("broker", str(broker)) for broker in places.brokers), *(("topic", name) for name in places.topics)}
     for entry in journal.recent_entries(cluster_id):
         claims = {key: claim for key, claim in entry.claims.items() if key[:2] not in cleared}
-        if len(claims) < len(entry.claims):
+        if len(claims) < len(entry.claims) and not live_entry.is_running(entry.id):
             journal.record_claims(entry.id, claims)
 
 
@@ -298,16 +294,21 @@ def listed_brokers(admin: Admin) -> set[int]:
 
 
 def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> None:
-    """On a cluster without reassignments: print which throttles are set, and how to clear them.
+    """Print which throttles are set. Only those that kcli has left behind are known to be unintended, and get advice.
 
     cleared  where they have just been cleared, which a broker may not know yet
     """
-    brokers, topics = find_throttles(admin)
-    leftover = LeftoverThrottles(
+    described = _all_throttles(admin)
+    brokers, topics = throttles.find_leftover(described)
+    places = LeftoverThrottles(
         tuple(sorted({*brokers} - {*cleared.brokers})), tuple(sorted({*topics} - {*cleared.topics}))
     )
-    for line in render.leftover_throttles(leftover, _unthrottle_command()):
-        print_message(line)
+    if places == NOWHERE or admin.list_partition_reassignments():
+        return
+    print_message(render.idle_throttles(places))
+    ended = [entry for entry in journal.recent_entries(admin.cluster_id()) if not live_entry.is_running(entry.id)]
+    if throttle_claims.left_behind(ended, throttles.throttle_configs(described)):
+        print_message(f"To clear those that kcli has left behind: {_unthrottle_command('--leftovers')}")
 
 
 def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> Report:
@@ -322,6 +323,10 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
     leftover = throttles.find_leftover(settings)
     if dry_run:
         return dry_runs.report(render.planned_releases(leftover))
+    # A run in progress would set its throttle again.
+    for entry in live_entry.running_entries(admin.cluster_id()):
+        guard.approve_change()
+        journal.record_throttle(entry.id, None, {})
     cleared = _clear(admin, leftover.brokers, leftover.topics)
     drop_claims(admin.cluster_id(), cleared.places)
     for broker in admin.describe_cluster(fenced=True).brokers:

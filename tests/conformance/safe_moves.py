@@ -91,7 +91,7 @@ def emptied(cluster: Moved) -> None:
         client.process.send_signal(signal.SIGINT)
         said, code = _output_and_code(client.wait(WAIT_S))
     assert code == 130, said
-    assert "Resume with: kcli reassign apply plan.json --throttle 150000 --bootstrap-server" in said
+    assert "Resume with: kcli reassign apply plan.json --bootstrap-server" in said
     assert "Still moving, with the throttle: orders-" in said, said
     assert "Would clear the throttle of topic orders." in cluster.part("unthrottle", "--force", "--dry-run")[0]
 
@@ -103,7 +103,7 @@ def emptied(cluster: Moved) -> None:
         assert len(consume(cluster.bootstrap, "orders", partition=partition)) == RECORDS
 
     told, code = cluster.part("rollback", *LOOK)
-    assert code == 0, told
+    assert (code, "The throttles have been cleared." in told) == (0, True), told
     assert cluster.holds(3) == [0, 1, 2, 3]
     view = cluster.view(cluster.nodes[0])
     assert view
@@ -111,10 +111,11 @@ def emptied(cluster: Moved) -> None:
 
 
 def stopped(cluster: Moved) -> None:
-    """The run stops when partitions outside the plan become under-replicated, and continues later."""
+    """With --abort-on, the run stops when partitions outside the plan become under-replicated, and continues later."""
     told, code = cluster.part("drain", "3", "--plan-file", "plan.json")
     assert code == 0, told
-    with cluster.begin("apply", "plan.json", "--throttle", "1kB", "--batch-size", "2", *LOOK) as client:
+    limits = ("--throttle", "1kB", "--batch-size", "2", "--abort-on", "under-replicated")
+    with cluster.begin("apply", "plan.json", *limits, *LOOK) as client:
         until(lambda: len(cluster.moving()) == 2, WAIT_S, "the first batch to move", SLOW_STEP_S)
         cluster.nodes[1].kill()
         said, code = _output_and_code(client.wait(WAIT_S))
@@ -122,9 +123,30 @@ def stopped(cluster: Moved) -> None:
     assert "Stopped: broker 1 is no longer alive; under-replicated outside the plan: audit-0." in said, said
     cluster.nodes[1].start()
     assert cluster.moving() == []
-    told, code = cluster.part("apply", "plan.json", *LOOK)
+    told, code = cluster.part("apply", "plan.json", "--throttle", "none", *LOOK)
     assert code == 0, told
     assert cluster.holds(3) == []
+
+
+def steered(cluster: Moved) -> None:
+    """Other commands on its machine change the throttle of a run, stop it, and roll it back while it is running."""
+    assert cluster.part("drain", "3", "--plan-file", "plan.json")[1] == 0
+    with cluster.begin("apply", "plan.json", "--throttle", "1kB", "--batch-size", "1", *LOOK) as client:
+        until(cluster.moving, WAIT_S, "the first move to begin", SLOW_STEP_S)
+        assert cluster.part("throttle", "2kB")[1] == 0
+        until(lambda: b"2.0 kB/s by another command" in client.stderr, WAIT_S, "the run to adopt the rate")
+        output, code = cluster.part("stop")
+        assert (code, "Stopped the run" in output) == (0, True), output
+        output, code = _output_and_code(client.wait(WAIT_S))
+    assert (code, "Stopped by another command." in output, cluster.moving()) == (1, True, []), output
+
+    with cluster.begin("apply", "plan.json", *LOOK) as client:
+        until(cluster.moving, WAIT_S, "the run to resume", SLOW_STEP_S)
+        assert len(cluster.moving()) == 1, "the run keeps its batch size"
+        output, code = cluster.part("rollback", "--throttle", FAST, *LOOK)
+        assert (code, client.wait(WAIT_S).returncode) == (0, 1), output
+    assert (cluster.holds(3), cluster.moving()) == ([0, 1, 2, 3], [])
+    assert cluster.part("unthrottle")[0] == "No throttle is set.\n"
 
 
 def shared(cluster: Moved) -> None:
@@ -139,7 +161,7 @@ def shared(cluster: Moved) -> None:
         line = ("reassign", "apply", "short.json", "--throttle", FAST, "--bootstrap-server", cluster.bootstrap, *LOOK)
         with RunningKcli(*line, cwd=cluster.folder, XDG_STATE_HOME=str(cluster.folder / "other")) as other:
             output, code = _output_and_code(other.wait(WAIT_S))
-        assert (code, "The throttle on brokers 0,3 remains for other reassignments." in output) == (0, True), output
+        assert (code, "A lower throttle of 1.0 kB/s stays on brokers 0, 3." in output) == (0, True), output
         assert f"{FOLLOWER_RATE}=1000 " in cluster.run(*standing[:-1], "3", "--describe")[0]
         client.process.kill()
     cluster.nodes[2].stop()
@@ -169,10 +191,10 @@ def on(make: type[Node]) -> Callable[[Bench], str]:
     """All stories on nodes of a kind, for the table."""
 
     def check(bench: Bench) -> str:
-        for story in (emptied, stopped, shared, superseded):
+        for story in (emptied, stopped, steered, shared, superseded):
             with Moved(bench.folder / f"safe-{story.__name__}", make) as cluster:
                 cluster.fill()
                 story(cluster)
-        return "a broker emptied, a plan that stopped by itself, two operators, and a superseded move"
+        return "a drain, a run that aborts, a run that is stopped, two operators, and a superseded move"
 
     return check

@@ -23,8 +23,12 @@ def test_a_broker_is_emptied_by_clients_that_are_killed_and_stopped(cluster: Mov
     safe_moves.emptied(cluster)
 
 
-def test_it_stops_when_a_broker_dies_under_others(cluster: Moved) -> None:
+def test_abort_on_stops_a_run_when_a_broker_of_other_partitions_dies(cluster: Moved) -> None:
     safe_moves.stopped(cluster)
+
+
+def test_throttle_stop_and_rollback_work_beside_a_live_run(cluster: Moved) -> None:
+    safe_moves.steered(cluster)
 
 
 def test_two_operators_keep_each_others_throttles_and_a_rollback_cancels_first(cluster: Moved) -> None:

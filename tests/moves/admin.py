@@ -10,6 +10,7 @@ from kcli_protocol.errors import ErrorCode
 from tests.support.world import World
 
 SOURCES = {"broker": "DYNAMIC_BROKER_CONFIG", "topic": "DYNAMIC_TOPIC_CONFIG"}
+DEFAULTS = {"broker": {}, "topic": {"min.insync.replicas": "1"}}
 MAX_VALUE_BYTES = 32_767
 
 
@@ -53,12 +54,22 @@ class ModelAdmin:
     def list_topics(self):
         return tuple(TopicListing(name, self.cluster.topic_ids[name], False) for name in sorted(self.cluster.topics))
 
-    @request
     def describe_topics(self, names=None):
-        existing = self.cluster.topics.keys()
+        """A client keeps asking the broker that it is connected to."""
+        return self.describe_topics_at(min(self.cluster.alive), names)
+
+    @request
+    def describe_topics_at(self, broker, names):
+        self._check_alive(broker)
+        cluster = self.cluster
+        known = cluster.stale_metadata.get(broker) or {
+            name: (cluster.topic_ids[name], cluster.topics[name])
+            for name in names or cluster.topics
+            if name in cluster.topics
+        }
         topics = tuple(
-            Topic(name, self.cluster.topic_ids[name], tuple(map(self._described, self.cluster.topics[name])))
-            for name in sorted(existing if names is None else existing & {*names})
+            Topic(name, known[name][0], tuple(map(self._described, known[name][1])))
+            for name in sorted(known if names is None else known.keys() & {*names})
         )
         self.rows_read += sum(len(topic.partitions) for topic in topics)
         return topics
@@ -90,11 +101,16 @@ class ModelAdmin:
 
     @request
     def elect_leaders(self, kind, partitions):
-        for key in partitions:
-            partition = self.cluster.partition(key)
-            assert partition.replicas[0] in self.cluster.alive.intersection(partition.isr), f"{key} cannot be elected"
-            partition.leader = partition.replicas[0]
-        return dict.fromkeys(partitions)
+        return {key: self._elect(self.cluster.partition(key)) for key in partitions}
+
+    def _elect(self, partition):
+        if partition is None:
+            return Refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        if partition.replicas[0] not in self.cluster.alive.intersection(partition.isr):
+            assert self.cluster.stale_metadata, f"{partition.key} cannot be elected"
+            return Refused(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+        partition.leader = partition.replicas[0]
+        return None
 
     @request
     def describe_log_dirs(self, broker, *, partitions=None):
@@ -114,6 +130,7 @@ class ModelAdmin:
                 disk.path, 0, tuple(replicas), disk.capacity, max(0, disk.capacity - disk.used), disk not in open_disks
             )
             for disk, replicas in stored.items()
+            if not disk.is_hidden
         )
 
     @request
@@ -143,7 +160,7 @@ class ModelAdmin:
             resource: self._refusal(resource)
             or tuple(
                 Setting(name, value, SOURCES[resource.kind])
-                for name, value in self.cluster.configs[resource].items()
+                for name, value in (DEFAULTS[resource.kind] | self.cluster.configs[resource]).items()
                 if name in names
             )
             for resource in resources
@@ -164,6 +181,7 @@ def _alter(configs, change):
     if change.operation == "set":
         configs[change.name] = change.value
     elif change.operation == "append":
+        assert present, "up to Kafka 3.3.1, appending to an empty list stores an item with which no broker can start"
         configs[change.name] = ",".join(dict.fromkeys([*present, *change.value.split(",")]))
     elif change.operation == "subtract":
         configs[change.name] = ",".join(item for item in present if item not in change.value.split(","))

@@ -9,9 +9,9 @@ from random import Random
 
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure, Refused, Unreachable
-from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
-from kcli.reassignments.plan.next_batch import Pace
+from kcli.reassignments.plan.next_batch import NEVER, UNDER_REPLICATED
 from kcli_protocol.errors import ErrorCode
 from tests.moves.admin import ModelAdmin
 from tests.moves.cluster import CORDONS, DELETE_DELAY_S
@@ -42,10 +42,11 @@ class Actor(Operator):
         self.original = {key: cluster.partition(key).replicas for key in self.targets}
         self.topic_ids = {topic: cluster.topic_ids[topic] for topic, _ in self.targets}
         self.plan = plan._replace(topic_ids=self.topic_ids)
-        pace = Pace(rng.choice([2, 10, 50] if len(self.targets) < 100 else [50, 200]), abort=rng.random() < 0.5)
-        throttle = rng.choice([-1, 10 * MB, 20 * MB, 40 * MB])
-        self.options = ApplyOptions(pace, throttle, disk_limit=campaign.max_disk)
-        self.may_change_throttles = throttle > 0
+        batch_size = rng.choice([2, 10, 50] if len(self.targets) < 100 else [50, 200])
+        limits = {"batch_size": batch_size} | rng.choice([{}, {}, {"abort_on": NEVER}, {"abort_on": UNDER_REPLICATED}])
+        throttle = rng.choice([None, 10 * MB, 20 * MB, 40 * MB])
+        self.options = ApplyOptions(limits, throttle, disk_limit=campaign.max_disk)
+        self.may_change_throttles = throttle is not None
         self.is_rolling_back = False
         self.rejection = None
         self.trouble = None  # the requests until it, and the exception
@@ -273,6 +274,6 @@ class Campaign:
 
     def _may_have_left_rates(self, configs):
         """Between two moves of a run, another machine cannot tell that run's rate from a standing one."""
-        rates = [str(actor.options.throttle) for actor in self.actors if actor.options.throttle > 0]
+        rates = [str(actor.options.throttle) for actor in self.actors if actor.options.throttle]
         changed = {key for key, _ in configs.items() ^ self.standing.items()}
         return len(rates) == 2 and bool(changed) and all(configs.get(key) in rates for key in changed)

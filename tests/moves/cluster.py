@@ -4,13 +4,14 @@ It shares no code with kcli's decisions. `ModelAdmin` is a client of it.
 """
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
 LEADER_RATE, FOLLOWER_RATE = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
 LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"
 DIRECTORY_RATE, CORDONS = "replica.alter.log.dirs.io.max.bytes.per.second", "cordoned.log.dirs"
 NETWORK_RATE = 200_000_000  # bytes per second of a broker without a throttle
+REFILL_RATE = 5_000_000  # bytes per second of a replica that its broker has lost
 DELETE_DELAY_S = 60  # file.delete.delay.ms
 
 
@@ -24,6 +25,7 @@ class Disk:
     used: int = 0
     written: int = 0
     logs: int = 0
+    is_hidden: bool = False  # Kafka leaves a directory out of its response while it is slow or failing
 
 
 @dataclass(eq=False)
@@ -70,6 +72,8 @@ class ModelCluster:
         self.moving = {}
         self.relocating = {}
         self.growing = []
+        self.refilling = set()  # the replicas that are catching up after a loss, each a partition and a broker
+        self.stale_metadata = {}  # for each broker that lags, the topics as it knows them
         self._preferred = {}
         self._deletions = []
         self._topics_created = 0
@@ -190,15 +194,38 @@ class ModelCluster:
                 partition.isr = tuple(member for member in partition.isr if member != broker) or partition.isr
                 self._find_leader(partition)
 
-    def start_broker(self, broker):
-        """Its former replicas catch up at once; new ones continue to be copied."""
+    def start_broker(self, broker, *, has_lost_logs=False):
+        """Its replicas catch up at once, unless it has lost them; new ones continue to be copied."""
         self.alive.add(broker)
         for partition in self.partitions():
             if broker in partition.replicas:
+                if has_lost_logs and broker not in (*partition.isr, *partition.adding):
+                    self._resize(partition.logs[broker], 0)
+                    self.refilling.add((partition.key, broker))
                 self._find_leader(partition)
-                returned = {*partition.replicas} - {*partition.adding, *partition.isr}
+                returned = self.alive.intersection(partition.replicas) - {*partition.adding, *partition.isr}
                 if partition.leader is not None:
-                    partition.isr = (*partition.isr, *sorted(returned & self.alive))
+                    caught_up = [member for member in sorted(returned) if (partition.key, member) not in self.refilling]
+                    partition.isr = (*partition.isr, *caught_up)
+
+    def freeze_metadata(self, broker):
+        self.stale_metadata[broker] = {
+            name: (self.topic_ids[name], [replace(partition) for partition in partitions])
+            for name, partitions in self.topics.items()
+        }
+
+    def clear_throttles(self, topics):
+        """What --verify and --cancel of Kafka's tool do for a plan with these topics."""
+        for (kind, name), configs in self.configs.items():
+            if name in topics if kind == "topic" else int(name) in self.alive:
+                for config in (LEADER_RATE, FOLLOWER_RATE, DIRECTORY_RATE, LEADERS, FOLLOWERS):
+                    configs.pop(config, None)
+
+    def delete_segments(self, partition, size):
+        """Retention: each replica loses its oldest bytes."""
+        partition.size -= size
+        for log in (*partition.logs.values(), *partition.futures.values()):
+            self._resize(log, max(0, log.size - size))
 
     # -- time
 
@@ -215,17 +242,28 @@ class ModelCluster:
         while self._deletions and self._deletions[0][0] <= self.now_s:
             self._resize(self._deletions.pop(0)[1], 0)
         for partition in self.growing:
-            self._write(partition, partition.write_rate * seconds)
+            self.write(partition, partition.write_rate * seconds)
+        self._refill(seconds)
         return [*self._copy_between_brokers(seconds), *self._copy_between_disks(seconds)]
 
-    def _write(self, partition, size):
+    def write(self, partition, size):
         partition.size += size
         for broker, log in partition.logs.items():
             log.disk.written += size
-            if broker in partition.isr or broker not in partition.adding:
+            if broker in partition.isr or not (broker in partition.adding or (partition.key, broker) in self.refilling):
                 self._resize(log, partition.size)
         for log in partition.futures.values():
             log.disk.written += size
+
+    def _refill(self, seconds):
+        for key, broker in sorted(self.refilling):
+            partition = self.partition(key)
+            if partition is None or broker not in partition.replicas or broker in partition.isr:
+                self.refilling.remove((key, broker))
+            elif broker in self.alive and partition.leader is not None:
+                log = partition.logs[broker]
+                self._resize(log, min(partition.size, log.size + seconds * REFILL_RATE))
+                partition.isr += (broker,) * (log.size == partition.size)
 
     def _copy_between_brokers(self, seconds):
         copies = [

@@ -17,7 +17,7 @@ class Rules:
             for key, target in arguments[0].items():
                 if target is not None:
                     self._check_move(actor, key, target)
-        elif name == "alter_replica_log_dirs" and actor.options.throttle > 0:
+        elif name == "alter_replica_log_dirs" and actor.options.throttle:
             broker, paths = arguments
             for key, path in paths.items():
                 log = self._cluster.partition(key).logs.get(broker)
@@ -38,7 +38,7 @@ class Rules:
         # So the racks of a partition are at all times those before the plan, those after it, or both.
         assert {*target} in ({*actor.targets[key]}, {*actor.original[key]}), f"{key} takes a detour to {target}"
         self._throttled.pop(key, None)
-        if actor.options.throttle > 0:
+        if actor.options.throttle:
             self._throttled[key] = (actor.options.throttle, {*self._cluster.alive})
 
     def check_throttles(self):

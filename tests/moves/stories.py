@@ -2,8 +2,7 @@
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
-from kcli.reassignments.batches import ApplyOptions
-from kcli.reassignments.plan.next_batch import Pace
+from kcli.reassignments.apply_options import ApplyOptions
 from tests.moves.admin import ModelAdmin
 from tests.moves.cluster import Disk, ModelCluster, ModelPartition
 from tests.moves.layouts import MB
@@ -66,5 +65,5 @@ def plan(**topics):
     return ReassignmentPlan(tuple(TargetReplicas(*target, (ANY,) * len(target[2])) for target in targets))
 
 
-def options(megabytes_per_s=None, **pace):
-    return ApplyOptions(Pace(**pace), throttle=-1 if megabytes_per_s is None else megabytes_per_s * MB)
+def options(megabytes_per_s=None, **limits):
+    return ApplyOptions(limits, throttle=None if megabytes_per_s is None else megabytes_per_s * MB)

@@ -4,10 +4,12 @@ import json
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.errors import ClusterChanged, LoginUnavailable, Refused, Unreachable
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import CORDONS
 from tests.moves.stories import options, plan
+from tests.support.operator import Operator
 
 
 def test_deleted_and_replaced_topics_are_skipped_by_a_run_and_by_its_rollback(story):
@@ -94,30 +96,122 @@ def test_a_resumed_run_gives_up_a_move_that_waits_for_a_replica_that_it_keeps(st
     story.play(1, story.ann)
     story.ann.kill()
     story.cluster.kill_broker(2)
-    story.ann.apply(plan(t=[(3, 2)]), options(abort=False, broker_timeout_ms=30_000))
+    story.ann.apply(plan(t=[(3, 2)]), options(broker_timeout_ms=30_000))
     report = story.finish(story.ann)
     assert (report.data["outcome"], report.data["awaited"][0]["brokers"], story.cluster.moving) == ("stopped", [2], {})
     assert "Waiting for broker 2, which is not alive: t-0. The timeout is 30 s." in story.ann.output
 
 
-def test_a_copy_that_never_catches_up_is_given_up(story):
+def test_a_move_is_not_cancelled_if_its_new_replica_keeps_min_insync_replicas(story):
+    story.topic("t", (0, 1))
+    story.cluster.configs["topic", "t"]["min.insync.replicas"] = "2"
+    story.ann.apply(plan(t=[(2, 3)]), options(10, broker_timeout_ms=30_000))
+    story.play(1, story.ann)
+    story.cluster.kill_broker(3)
+    story.play(20, story.ann)
+    story.cluster.kill_broker(1)
+    [failure] = story.finish(story.ann).failures
+    assert failure.endswith("continues, because cancelling it could leave fewer than min.insync.replicas in sync.")
+    assert story.cluster.partition(("t", 0)).isr == (0, 2)
+
+
+def test_a_copy_that_never_catches_up_is_reported_and_not_cancelled(story):
     story.topic("t", (0,), write_rate=2_000)
     story.ann.apply(plan(t=[(1,)]), options()._replace(throttle=1_000))
-    report = story.finish(story.ann, step_s=60)
-    assert report.failures == ("t-0: Gave up waiting for new replicas that are not catching up.",)
-    assert (story.cluster.moving, story.configs()) == ({}, {})
+    story.play(1_000, story.ann)
+    assert story.sent("alter_partition_reassignments") == [({("t", 0): (1,)},)]
+    assert story.ann.output[-1].endswith("falling behind")
 
 
-def test_a_run_stops_for_other_partitions_unless_they_lagged_before(story):
+def test_a_run_pauses_while_other_partitions_are_under_replicated(story):
+    story.topic("t", (0,), (0,), megabytes=10)
+    story.topic("other", (0, 3))
+    story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))
+    story.play(2, story.ann)
+    story.cluster.kill_broker(3)
+    story.play(60, story.ann)
+    assert story.replicas("t") == [(1,), (0,)]
+    story.cluster.start_broker(3)
+    assert (story.finish(story.ann).failed, story.replicas("t")) == (False, [(1,), (1,)])
+
+
+def test_a_paused_run_ends_at_its_timeout(story):
+    story.topic("t", (0,), (0,), megabytes=10)
+    story.topic("other", (0, 3))
+    story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1, broker_timeout_ms=60_000))
+    story.play(2, story.ann)
+    story.cluster.kill_broker(3)
+    failures = story.finish(story.ann).failures
+    assert failures == ("t-1: Gave up waiting for the under-replicated partitions outside the plan.",)
+
+
+def test_abort_on_cancels_for_other_partitions_unless_they_lagged_before(story):
     story.topic("t", (0,))
     story.topic("old", (0, 2))
     story.topic("new", (0, 3))
     story.cluster.kill_broker(2)
-    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.ann.apply(plan(t=[(1,)]), options(1, abort_on="under-replicated"))
     story.play(5, story.ann)
     story.cluster.kill_broker(3)
     assert story.finish(story.ann).data["underReplicated"] == [{"topic": "new", "partition": 0}]
     assert story.replicas("t") == [(0,)]
+
+
+def test_one_broker_with_stale_metadata_fails_no_move(story):
+    story.topic("t", (1,), megabytes=10)
+    story.cluster.freeze_metadata(0)
+    story.ann.apply(plan(t=[(2,)]), options(1))
+    assert not story.finish(story.ann).failed
+
+
+def test_a_run_whose_moves_were_all_cancelled_elsewhere_starts_no_more(story):
+    story.topic("t", (0,), (0,))
+    story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))
+    story.play(2, story.ann)
+    story.bob.stop()
+    story.finish(story.bob)
+    assert (story.finish(story.ann).data["outcome"], story.replicas("t")) == ("stopped", [(0,), (0,)])
+
+
+def test_a_resumed_run_and_a_rollback_keep_the_limits_of_the_first_attempt(story):
+    story.topic("t", (0,), (0,), (0,), megabytes=10)
+    story.ann.apply(plan(t=[(1,)] * 3), options(1, batch_size=1))
+    story.play(1, story.ann)
+    story.ann.interrupt()
+    story.ann.apply(plan(t=[(1,)] * 3))
+    story.finish(story.ann)
+    story.ann.roll_back()
+    story.finish(story.ann)
+    assert [len(targets) for (targets,) in story.sent("alter_partition_reassignments")] == [1] * 6
+    assert story.cluster.now_s >= 60
+
+
+def test_a_run_follows_a_demotion_on_its_machine(story):
+    story.topic("t", (1, 2), (1, 2), megabytes=10)
+    story.ann.apply(plan(t=[(0, 1), (0, 1)]), options(1, batch_size=1))
+    story.play(1, story.ann)
+    other_terminal = Operator(story.ann.admin, story.ann.home)
+    other_terminal.apply(plan()._replace(demoted=(0,)))
+    story.finish(other_terminal)
+    assert not story.finish(story.ann).failed
+    assert [(row.replicas, row.leader) for row in story.cluster.topics["t"]] == [((1, 0), 1)] * 2
+
+
+def test_a_drain_fails_if_a_new_topic_has_a_replica_on_its_broker(story):
+    story.topic("t", (2,))
+    story.ann.apply(plan(t=[(0,)])._replace(cordons={2: ("*",)}))
+    story.topic("new", (2,))
+    assert story.finish(story.ann).failures == ("Broker 2 is not empty: it still has new-0.",)
+
+
+def test_a_rollback_waits_until_its_leader_is_in_sync(story):
+    story.topic("t", (0, 1))
+    story.ann.apply(plan(t=[(1, 0)]))
+    story.finish(story.ann)
+    story.cluster.kill_broker(0)
+    story.cluster.start_broker(0, has_lost_logs=True)
+    story.ann.roll_back()
+    assert (story.finish(story.ann).failed, story.cluster.partition(("t", 0)).leader) == (False, 0)
 
 
 def test_partitions_at_min_insync_replicas_move_first(story):
@@ -176,16 +270,18 @@ def test_leaders_change_in_groups_while_other_partitions_still_move(story):
     assert ("slow", 0) in story.cluster.moving
 
 
-def test_a_cluster_without_elections_completes_the_plan(story):
+@pytest.mark.parametrize(("target", "has_failed"), [((1, 0), True), ((2, 0), False)])
+def test_a_rejected_election_fails_only_a_plan_whose_purpose_is_the_leaders(target, has_failed, story):
     def reject(name, arguments, is_done):
         if name == "elect_leaders":
             raise Refused(ErrorCode.UNSUPPORTED_VERSION, "Not here.")
 
     story.topic("t", (0, 1))
     story.ann.admin.interfere = reject
-    story.ann.apply(plan(t=[(1, 0)]))
-    assert not story.finish(story.ann).failed
-    assert story.ann.output[-1] == "The leaders of t-0 were not changed: Not here."
+    story.ann.apply(plan(t=[target])._replace(former={TopicPartition("t", 0): (0, 1)}))
+    report = story.finish(story.ann)
+    assert (report.failed, story.replicas("t")) == (has_failed, [target])
+    assert [*story.ann.output, *report.failures][-1].endswith(" not changed: Not here.")
 
 
 def test_a_rollback_cancels_a_move_to_a_dead_broker_and_restores_the_first_order(story):

@@ -3,6 +3,7 @@
 import pytest
 
 from kcli.errors import Refused
+from kcli.reassignments.throttles import unthrottle_cluster
 from kcli_protocol.errors import ErrorCode
 from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
 from tests.moves.layouts import MB
@@ -46,7 +47,7 @@ def test_a_short_run_leaves_the_throttle_of_a_long_one(bobs_rate, joint_rate, st
     assert story.configs() == {}
 
 
-def test_the_run_that_ends_last_clears_the_rate_and_the_first_restores_a_standing_one(story):
+def test_a_lower_rate_stays_for_another_run_and_its_owner_restores_the_standing_rate(story):
     story.topic("short", (0,), megabytes=10)
     story.topic("long", (0,))
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(70 * MB)
@@ -55,12 +56,10 @@ def test_the_run_that_ends_last_clears_the_rate_and_the_first_restores_a_standin
     story.play(1, story.ann)
     story.bob.apply(plan(long=[(1,)]), options(4))
     story.finish(story.ann, story.bob)
-    assert rate(story, "long", 1) == 2
     assert story.ann.output[-1].startswith("The throttle on brokers 0,1 remains for other reassignments.")
     story.play(1, story.bob)
-    assert rate(story, "long", 1) == 4
+    assert rate(story, "long", 1) == 2
     story.finish(story.bob)
-    assert story.configs() == {}
     story.ann.clear_leftovers()
     assert story.configs() == standing
 
@@ -76,21 +75,39 @@ def test_the_throttle_stays_after_an_interruption_until_the_moves_are_stopped(st
     assert (story.replicas("t"), story.configs(), story.ann.entries()[0].outcome) == ([(2, 0)], {}, "stopped")
 
 
-def test_a_rate_that_another_tool_has_cleared_is_set_again(story):
+@pytest.mark.parametrize("standing_list", [None, "*", "7:1"])
+def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, story):
     story.topic("t", (0,))
+    story.cluster.configs["topic", "t"] |= {FOLLOWERS: standing_list} if standing_list else {}
+    standing = story.configs()
     story.ann.apply(plan(t=[(1,)]), options(1))
     story.play(2, story.ann)
-    for broker in "01":
-        story.cluster.configs["broker", broker].clear()
+    story.cluster.clear_throttles(["t"])
     story.play(1, story.ann)
     assert rate(story, "t", 1) == 1
+    assert story.ann.output[-1].endswith("was set to 1.0 MB/s again. To change it: kcli reassign throttle RATE")
+    story.finish(story.ann)
+    assert story.configs() == standing
 
 
-def test_a_run_continues_without_a_throttle_after_unthrottle(story):
+@pytest.mark.parametrize(("others_rate", "resulting_rate"), [(50, 2), (1, 1)])
+def test_the_rate_of_a_run_is_an_upper_limit(others_rate, resulting_rate, story):
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]), options(2))
+    story.play(2, story.ann)
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(others_rate * MB)
+    story.play(1, story.ann)
+    assert rate(story, "t", 1) == resulting_rate
+    story.finish(story.ann)
+    assert story.configs() == {}
+
+
+def test_unthrottle_on_the_machine_of_a_run_lifts_its_throttle(story):
     story.topic("t", (0,), (0,), megabytes=400)
     story.ann.apply(plan(t=[(1,), (2,)]), options(1, batch_size=1))
     story.play(2, story.ann)
-    story.cluster.configs.clear()
+    with story.ann.machine():
+        unthrottle_cluster(story.ann.admin, force=True)
     story.play(8, story.ann)
     assert (story.replicas("t"), story.configs()) == ([(1,), (2,)], {})
 

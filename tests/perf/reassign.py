@@ -22,8 +22,9 @@ from kcli.reassignments.model import Moves, Release, ReplicaLayout
 from kcli.reassignments.plan.controller_rules import Controller
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.preview import preview
-from kcli.reassignments.plan.reconcile import Goal, RunState, decide
+from kcli.reassignments.plan.reconcile import decide
 from kcli.reassignments.plan.replica_placement import drain, set_replication_factor
+from kcli.reassignments.plan.run_state import Goal, RunState
 from tests.perf.bench import Bench, Row, in_turn, processes
 from tests.perf.measures import process
 from tests.perf.trio import NODES, Trio

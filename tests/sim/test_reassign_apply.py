@@ -9,8 +9,7 @@ import pytest
 from kcli.client.model import ConfigResource, NewTopic, SettingChange
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.errors import Failure
-from kcli.reassignments.batches import ApplyOptions
-from kcli.reassignments.plan.next_batch import Pace
+from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.plan.throttles import FOLLOWER_RATE, FOLLOWERS
 from kcli.reassignments.throttles import read_throttles
 from kcli_protocol.api_keys import ApiKey
@@ -27,7 +26,9 @@ BROKERS, TOPIC, PARTITIONS = (1, 2, 3, 4), "t", 6
 PARTITION_BYTES, BATCH_BYTES = 200_000, 20_000
 RECORDS = build.build([batch.Record(0, BIRTH_MS, None, bytes(BATCH_BYTES))])
 MAX_DISK, THROTTLE = 0.9, 60_000
-OPTIONS = ApplyOptions(Pace(batch_size=3, abort=False, broker_timeout_ms=40_000), THROTTLE, disk_limit=MAX_DISK)
+OPTIONS = ApplyOptions(
+    {"batch_size": 3, "abort_on": "none", "broker_timeout_ms": 40_000}, THROTTLE, disk_limit=MAX_DISK
+)
 CONFIGS = {"log.segment.delete.delay.ms": "3000", "replica.fetch.max.bytes": "30000"}
 MAX_ROUNDS = 300
 
@@ -134,7 +135,7 @@ def test_a_plan_is_resumed_and_rolled_back_within_the_disks_and_with_its_throttl
     operator.apply(ReassignmentPlan(after), OPTIONS)
     cluster.play(operator, rounds=rng.randint(1, 4))
     operator.kill()
-    operator.apply(ReassignmentPlan(after), OPTIONS._replace(throttle=-1))
+    operator.apply(ReassignmentPlan(after), OPTIONS._replace(throttle=None))
     victim = rng.choice(BROKERS)
     cluster.in_loop(cluster.nodes.crash, victim)
     cluster.play(operator, rounds=15)

@@ -13,8 +13,10 @@ import click
 from kcli.commands.reassign_partitions.rollback import plan_rollback
 from kcli.errors import Failure
 from kcli.reassignments import journal, stopping, throttles
-from kcli.reassignments.batches import ApplyOptions, Job, Task
+from kcli.reassignments.apply_options import ApplyOptions, Task
+from kcli.reassignments.applying import Job
 from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
+from kcli.reassignments.preparation import prepare
 from kcli.reassignments.stop_requests import Stopped
 
 DEFAULTS = ApplyOptions()
@@ -48,10 +50,10 @@ class Operator:
         """Begin a run. Raises Failure: the plan is rejected."""
         self.report = None
         with self.machine():
-            job = Job(self.admin, plan, options, task or Task())
-            job.use_write_rates(write_rates or {})
-            self.run = job.begin()
-            self.job = job
+            self.job = Job(
+                self.admin, prepare(self.admin, plan, options, task or Task()).with_write_rates(write_rates or {})
+            )
+            self.run = self.job.run
 
     def roll_back(self, options=DEFAULTS, write_rates=None):
         with self.machine():
@@ -75,6 +77,8 @@ class Operator:
                 except Failure as failure:
                     self.output.append(failure.message)
                     self._end(failure)
+                except Stopped as stopped:
+                    self._end(stopped)
         return self.run is None
 
     def interrupt(self):
@@ -82,6 +86,9 @@ class Operator:
             self._end(Stopped(130))
 
     def kill(self):
+        if isinstance(self.job, Job) and self.job.entry:
+            with self.machine():
+                self.job.entry.close()
         self.job = self.run = None
 
     def entries(self):
@@ -93,6 +100,6 @@ class Operator:
             return throttles.unthrottle_leftovers(self.admin, dry_run=False)
 
     def _end(self, cause):
-        job, run = self.job, self.run
-        self.kill()
-        self.report = job.end(self.admin) if isinstance(job, stopping.Stop) else job.end(run, cause)
+        job = self.job
+        self.job = self.run = None
+        self.report = job.end(self.admin) if isinstance(job, stopping.Stop) else job.end(cause)

@@ -151,6 +151,9 @@ class World(
         chosen = sorted(self.topics) if names is None else sorted(set(names) & self.topics.keys())
         return tuple(self._seen(self.topics[name]) for name in chosen)
 
+    def describe_topics_at(self, broker: int, names: Sequence[str] | None = None) -> tuple[Topic, ...]:
+        return self.describe_topics(names)
+
     def describe_topics_by_id(self, ids: Sequence[str]) -> tuple[Topic, ...]:
         self._called("describe_topics_by_id")
         return tuple(_without_elr(topic) for _, topic in sorted(self.topics.items()) if topic.id in ids)

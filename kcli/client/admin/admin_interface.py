@@ -66,6 +66,9 @@ class Admin(Protocol):
     def describe_topics(self, names: Sequence[str] | None = None, *, page: int = PAGE) -> tuple[Topic, ...]:
         """The existing topics among these names, or all topics for None, by name."""
 
+    def describe_topics_at(self, broker: int, names: Sequence[str] | None = None) -> tuple[Topic, ...]:
+        """Like `describe_topics`, from the metadata of one broker, and without the ELR. Raises Unreachable."""
+
     def describe_topics_by_id(self, ids: Sequence[str]) -> tuple[Topic, ...]:
         """The existing topics among these ids, by name."""
 

@@ -19,6 +19,7 @@ CALLS = {
     "topics": (
         "list_topics",
         "describe_topics",
+        "describe_topics_at",
         "describe_topics_by_id",
         "create_topics",
         "delete_topics",

@@ -11,7 +11,7 @@ from kcli.client.model import CreatedTopic, NewTopic, Topic, TopicListing
 from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import uuid_of, uuid_text
-from kcli_protocol.messages.metadata import MetadataRequestTopic
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 
 TOPIC_IDS_SINCE = 12  # the version of Metadata that can be asked by topic id
 
@@ -29,6 +29,20 @@ def describe_topics(kafka: Routing, names: Sequence[str] | None = None, *, page:
         if refused.code != ErrorCode.UNSUPPORTED_VERSION:
             raise
     return kafka.cluster_and_topics(None).topics if names is None else _topics_named(kafka, sorted({*names}))
+
+
+def describe_topics_at(kafka: Routing, broker: int, names: Sequence[str] | None = None) -> tuple[Topic, ...]:
+    def describe(topics: list[MetadataRequestTopic] | None) -> tuple[Topic, ...]:
+        response: MetadataResponse = kafka.request_from(
+            broker, MetadataRequest(topics, allow_auto_topic_creation=False)
+        )
+        response_values.raise_error(response)
+        return response_values.topics(response.topics)
+
+    if names is None:
+        return describe(None)
+    portions = chunks(sorted({*names}), MAX_NAMES)
+    return tuple(topic for portion in portions for topic in describe([MetadataRequestTopic(name=n) for n in portion]))
 
 
 def describe_topics_by_id(kafka: Routing, ids: Sequence[str]) -> tuple[Topic, ...]:

@@ -8,6 +8,7 @@ bootstrap-server = "a:9092,b:9092"
 command-config = "/home/me/prod.properties"
 schema-registry = "https://registry:8081"
 placement-rules = "/home/me/placement.json"
+throttle = "50MB"
 protection = "read-only"
 cluster-id = "MkU3OEVBNTcwNTJENDM2Qg"
 """
@@ -26,7 +27,8 @@ SOURCE_KEYS = ("bootstrap-server", "command-config", "schema-registry")
 PROTECTION = "protection"
 CLUSTER_ID = "cluster-id"
 PLACEMENT_RULES = "placement-rules"
-KEYS = (*SOURCE_KEYS, PLACEMENT_RULES, PROTECTION, CLUSTER_ID)
+THROTTLE = "throttle"
+KEYS = (*SOURCE_KEYS, PLACEMENT_RULES, THROTTLE, PROTECTION, CLUSTER_ID)
 DEFAULT_BOOTSTRAP = "localhost:9092"
 BY_DEFAULT = "the default"
 # Environment variables.

@@ -1,7 +1,7 @@
 """Elections and reassignments: plans, progress and history; and replicas on disk."""
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import NamedTuple, TypedDict
 
 from kcli.client.model import TopicPartition
 
@@ -245,13 +245,27 @@ class ThrottleClaim(NamedTuple):
     former    the value to restore
     value     the value that was set; None for a list to which replicas are only added
     previous  the value before that; a broker may show it for another moment, or may not have got the change
-    borrowed  the rate of another reassignment that was replaced; it applies again while that is in progress
+    borrowed  the rate of another operator's reassignment, which the config had when it was claimed
     """
 
     former: str | None
     value: str | None = None
     previous: str | None = None
     borrowed: str | None = None
+
+    def knows(self, value: str | None) -> bool:
+        """Whether the config is unset or has a value from the time of the claim, rather than a newer value."""
+        return value in (None, self.value, self.previous, self.borrowed)
+
+
+class RunLimits(TypedDict, total=False):
+    """The limits of a run that the user has specified. `Pace` describes them, and has the defaults."""
+
+    batch_size: int
+    max_moving_bytes: int
+    abort_on: str
+    broker_timeout_ms: int
+    moves_per_broker: int
 
 
 class RecordedReassignment(NamedTuple):
@@ -279,12 +293,16 @@ class RecordedReassignment(NamedTuple):
     of_manifest: bool = False
     # None: the entry is from a version that did not store them.
     topic_ids: Mapping[str, str] | None = None
-    # The --max-disk and --throttle for a run that resumes it; the latter is bytes per second, or "auto".
+    # What every run of the entry follows, and its rollback, too. The throttle is bytes per second, or "auto".
     max_disk: float | None = None
     throttle: int | str | None = None
+    limits: RunLimits = RunLimits()
+    stop_requested: bool = False
     # The throttles that it has changed, and not yet restored.
     claims: Mapping[ConfigKey, ThrottleClaim] = {}
     demoted: tuple[int, ...] = ()
+    # The brokers whose demotion or drain has been ended by their id.
+    ended: tuple[int, ...] = ()
 
     @property
     def when(self) -> str:

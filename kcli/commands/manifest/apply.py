@@ -9,7 +9,7 @@ from kcli.errors import SUCCESS, Setup
 from kcli.manifests import applying, files, render
 from kcli.manifests.applying import Mode
 from kcli.manifests.model import Severity
-from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.options import with_pace_options
 from kcli.report import Report
 

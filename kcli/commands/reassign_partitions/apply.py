@@ -8,8 +8,8 @@ from kcli.client.admin import Admin
 from kcli.client.model.moves import ReassignmentPlan
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.plan_files import read_plan
-from kcli.reassignments import batches
-from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments.apply_options import ApplyOptions, Task
+from kcli.reassignments.applying import apply_plan
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.plan.entries import plan_of
@@ -17,7 +17,7 @@ from kcli.report import Report
 
 EXAMPLES = """
     kcli reassign drain 3 --plan-file plan.json
-    kcli reassign apply plan.json --throttle 50MB --watch
+    kcli reassign apply plan.json --throttle 50MB
     kcli reassign apply plan.json --throttle auto --moves-per-broker 2
     kcli reassign apply plan.json --batch-size 10 --max-moving-bytes 20GB
     kcli reassign rollback
@@ -36,12 +36,12 @@ def apply(admin: Admin, file: str, apply_options: ApplyOptions, dry_run: bool, y
 
     PLAN is a file from --plan-file, any file that --reassignment-json-file accepts, or an id from 'kcli reassign
     history'. After an interruption, reassignments in progress continue with their throttle. Repeat the command to
-    resume, or cancel them with 'stop'.
+    resume with the same limits, or cancel them with 'stop'.
     """
     plan = _read_plan(file)
     title = None if plan.cluster_id else f"Apply {file}"
     task = Task(("apply", file), title=title, yes=yes, dry_run=dry_run)
-    return batches.carry_out(admin, plan, apply_options, task)
+    return apply_plan(admin, plan, apply_options, task)
 
 
 def _read_plan(name: str) -> ReassignmentPlan:

@@ -1,6 +1,6 @@
 """--cancel, kcli reassign stop: cancel the reassignments of a plan that are still in progress, or all."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 
 import click
 
@@ -8,12 +8,15 @@ from kcli.client.admin import Admin
 from kcli.client.model import Reassignment
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import confirmation, dry_runs, options
-from kcli.errors import Failure
-from kcli.printing import print_result
-from kcli.reassignments import queries, render, render_batches, stopping
+from kcli.errors import Failure, few_of
+from kcli.printing import print_message, print_result
+from kcli.reassignments import live_entry, queries, render, render_runs, stopping
 from kcli.reassignments.journal import recent_entries, record_cancellation
 from kcli.reassignments.log_dir_moves import cancel_log_dir_moves, log_dir_moves_in_progress
 from kcli.reassignments.output import with_kafka_errors
+from kcli.reassignments.plan.cancellations import below_min_isr_if_cancelled
+from kcli.reassignments.plan.end_state import partitions_of
+from kcli.reassignments.plan.entries import former_orders
 from kcli.reassignments.plan.partition_status import log_dir_statuses, replicas_if_cancelled
 from kcli.reassignments.stop_requests import Stopped, StopRequests
 from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, release_entries
@@ -103,12 +106,18 @@ def _cancel_reassignments(
 @options.output
 @with_kafka_errors
 def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
-    """Cancel all reassignments in progress, whoever started them. Partitions keep their original replicas."""
-    moves = [move for move in admin.list_partition_reassignments() if move.adding or move.removing]
+    """Cancel all reassignments in progress, whoever started them. Partitions keep their original replicas.
+
+    A run of 'apply' on this machine ends first, so that it starts no further batch.
+    """
+    runs = live_entry.running_entries(admin.cluster_id())
+    moves = stopping.active_moves(admin)
     relocating = log_dir_moves_in_progress(admin)
     half_stopped = stopping.half_stopped_partitions(admin)
-    changes = [*_cancellations(moves), *_log_dir_cancellations(relocating)]
+    changes = [f"stop the run {run.id}" for run in runs]
+    changes += [*_cancellations(moves), *_log_dir_cancellations(relocating)]
     changes += [f"restore the order of the replicas of {key}" for key in half_stopped]
+    _warn_of_min_isr(admin, moves)
     if dry_run:
         return dry_runs.report([*changes, "clear the throttles"] if changes else [])
     if not changes:
@@ -117,12 +126,19 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         cleared = release_entries(admin, recent_entries(admin.cluster_id()))
         text = "No partition is moving.\n" + (render.unthrottled(cleared.places) if cleared.data else "")
         return Report(text, {"action": "cancel", **lists, "clearedThrottles": cleared.data}, cleared.remaining)
-    lines = [f"  {move.key} stays on {','.join(map(str, replicas_if_cancelled(move)))}" for move in moves]
+    orders = former_orders(
+        recent_entries(admin.cluster_id()), {move.key: replicas_if_cancelled(move) for move in moves}
+    )
+    lines = [f"  the run {run.id} ends" for run in runs]
+    lines += [f"  {move.key} stays on {','.join(map(str, orders[move.key]))}" for move in moves]
     lines += [f"  {replica.key} stays in {path} on broker {replica.broker}" for replica, path in relocating.items()]
     lines += [f"  {key} gets the former order of its replicas" for key in half_stopped]
     topics = {move.topic for move in moves} | {topic for topic, _, _ in relocating}
     subject = confirmation.Subject(admin, topics | {topic for topic, _ in half_stopped})
     confirmation.confirm_plan(lines, "Cancel these reassignments?", yes=yes, subject=subject)
+    if runs:
+        moves, relocating = stopping.stop_runs(admin, runs, moves, relocating)
+        print_message(f"Stopped the run {few_of([run.id for run in runs])}.")
     stop = stopping.begin_stop(admin, moves, relocating, half_stopped)
     with StopRequests() as stop_requests:
         try:
@@ -132,6 +148,13 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
                 "Interrupted: partitions may still be moving", "Repeat the command.", stopped.exit_code
             ) from None
         return _stop_report(stop, stop.end(admin), moves, relocating)
+
+
+def _warn_of_min_isr(admin: Admin, moves: Collection[Reassignment]) -> None:
+    if topics := sorted({move.topic for move in moves}):
+        partitions = partitions_of(admin.describe_topics(topics))
+        if endangered := below_min_isr_if_cancelled(moves, partitions, queries.min_in_sync_replicas(admin, topics)):
+            print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
 
 
 def _stop_report(
@@ -161,9 +184,9 @@ def _stop_report(
         key: reason for key, reason in reasons.items() if key not in run.cancelled or key in run.state.cancelling
     }
     notes = [
-        *render_batches.skipped_partitions(run.decision.skipped),
-        *render_batches.failures({key: reasons[key] for key in reasons.keys() - unstopped.keys()}),
+        *render_runs.skipped_partitions(run.decision.skipped),
+        *render_runs.failures({key: reasons[key] for key in reasons.keys() - unstopped.keys()}),
         *cleared.notes,
     ]
-    failures = (*render_batches.failures(unstopped), *cleared.remaining)
+    failures = (*render_runs.failures(unstopped), *cleared.remaining)
     return Report(text, data, failures, failed=bool(refused), advice="\n".join(notes) or None)

@@ -12,7 +12,7 @@ from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import PlanOptions, read_cluster, write_and_execute
 from kcli.errors import Failure, Usage
 from kcli.printing import print_result
-from kcli.reassignments.batches import ApplyOptions
+from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.model import ClusterLayout
 from kcli.reassignments.plan.copies import Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.plan.disk_order import DiskSpace, disk_spaces, order_by_disks
@@ -134,8 +134,8 @@ def _show_and_execute(
     spaces = {(change.broker, change.path): change.spaces[-1] for change in changes if change.spaces}
     warnings = [*full_disk_warnings(spaces, cluster.layout.policy.max_disk)]
     # A run warns by itself, with the present write rates.
-    if apply_options.throttle > 0 and not plan_options.is_carried_out:
-        warnings += throttle_warnings(copies, apply_options.throttle)
+    if apply_options.fixed_rate and not plan_options.is_carried_out:
+        warnings += throttle_warnings(copies, apply_options.fixed_rate)
     for line in (*notes, *(f"Warning: {warning}" for warning in warnings)):
         print_result(f"\n{line}\n", nl=False, text_only=True)
     plan = ReassignmentPlan(order.targets, cluster.cluster_id, former, cordons).for_topics(cluster.topic_ids)
@@ -180,8 +180,8 @@ def _costs(copies: Sequence[Copy], apply_options: ApplyOptions) -> str:
     if not copies:
         return "nothing has to move"
     costs = f"{count_of(len(copies), 'replica')} to move, {format_size(sum(copy.size for copy in copies))} to copy"
-    throttle = apply_options.throttle
-    if throttle > 0 and (seconds := copy_seconds(copies, throttle, apply_options.pace.moves_per_broker)):
+    throttle = apply_options.fixed_rate
+    if throttle and (seconds := copy_seconds(copies, throttle, apply_options.pace.moves_per_broker)):
         costs += f", at least {format_duration(seconds)} at {format_size(throttle)}/s"
     return costs
 

@@ -6,10 +6,12 @@ from typing import NamedTuple
 import click
 
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.command_line import options
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions import disks
+from kcli.commands.reassign_partitions.end_maintenance import end_drains
 from kcli.commands.reassign_partitions.plan import equal_counts
 from kcli.commands.reassign_partitions.plan.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
@@ -29,7 +31,8 @@ DRAIN_EXAMPLES = """
     kcli reassign drain 3 4 --plan-file plan.json
     kcli reassign drain 2 --to 5
     kcli reassign drain 2:/disk1
-    kcli reassign drain 3 --execute --throttle 50MB --watch
+    kcli reassign drain 3 --execute --throttle 50MB
+    kcli reassign drain 3 --end --execute
 """
 SET_RF_EXAMPLES = """
     kcli reassign set-rf orders 3
@@ -74,14 +77,19 @@ def _parse_places(context: click.Context, parameter: click.Parameter, words: tup
 @click.command(cls=options.Tool, examples=DRAIN_EXAMPLES)
 @click.argument("places", metavar="BROKER[:DIRECTORY]...", callback=_parse_places, nargs=-1, required=True)
 @click.option("--to", "successor", metavar="BROKER", type=options.INT, help="The replacement broker.")
+@click.option("--end", is_flag=True, help="End the drain: remove the cordon, and let plans use the broker again.")
 @planner_options
-def drain(admin: Admin | None, places: Cordons, successor: int | None, plan_options: PlanOptions) -> Report:
+def drain(admin: Admin | None, places: Cordons, successor: int | None, end: bool, plan_options: PlanOptions) -> Report:
     """Move all replicas off brokers or log directories, to decommission or replace them.
 
     With BROKER:DIRECTORY, replicas move to the broker's other log directories. On Kafka 4.3 or later, the broker or
-    directory is cordoned first so that it receives no new partitions; 'rollback' removes the cordon. Offline partitions
-    cannot be moved and are reported.
+    directory is cordoned first so that it receives no new partitions. On any version, later plans of this machine give
+    a drained broker no replicas until --end or 'rollback'. The exit code is 1 unless it is empty in the end.
     """
+    if end:
+        if successor is not None:
+            raise Usage("--end cannot be used with --to")
+        return end_drains(admin, places, plan_options)
     if any(paths != (ALL_LOG_DIRS,) for paths in places.values()):
         if successor is not None or any(ALL_LOG_DIRS in paths for paths in places.values()):
             raise Usage("Log directories cannot be drained together with whole brokers or with --to")
@@ -161,6 +169,15 @@ class BalanceRequest(NamedTuple):
                 layout, topics=topics, max_bytes=self.scope.max_bytes, leaders_only=self.leaders_only, report=report
             )
 
+    def must_lead(self, layout: ReplicaLayout) -> Iterator[TopicPartition]:
+        """Balanced leaders are the goal of --leaders-only, and the order of replicas only names the preferred ones."""
+        topics = self.scope.topics(layout) if self.leaders_only else set()
+        leaders = layout.brokers.keys() - layout.policy.demoted
+        for partition, replicas in layout.partitions.items():
+            is_included = partition.topic in topics and layout.policy.excluded.isdisjoint(replicas)
+            if is_included and not leaders.isdisjoint(replicas[:1]):
+                yield partition
+
     def explain(self, comparison: Comparison) -> Iterator[str]:
         yield from replica_placement.unused_expressions(comparison.before.layout, self.scope.exclude_topic)
         yield from obstacles.left_out_brokers(comparison.before.layout)
@@ -239,6 +256,7 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
         make_moves=request.make_moves,
         explain=request.explain,
         restrict=request.scope.restrict,
+        must_lead=request.must_lead,
     )
     return show_and_execute(admin, planner, plan_options)
 

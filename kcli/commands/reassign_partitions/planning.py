@@ -20,14 +20,16 @@ from kcli.commands.reassign_partitions.plan_files import write_plan
 from kcli.errors import Failure, Refused, Usage
 from kcli.files import documents
 from kcli.printing import print_message, print_result
-from kcli.reassignments import batches, cordons, journal, policy, render, render_batches, render_preview
-from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments import cordons, journal, live_entry, policy, render, render_preview, render_runs
+from kcli.reassignments.apply_options import ApplyOptions, Task
+from kcli.reassignments.applying import apply_plan
 from kcli.reassignments.layout import query_layout
 from kcli.reassignments.model import ClusterLayout, Moves, ReplicaLayout
 from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.plan import obstacles, replica_placement
 from kcli.reassignments.plan.comparison import Comparison, compare
 from kcli.reassignments.plan.directories import layout_after, order_moves
+from kcli.reassignments.plan.end_state import EndState, partitions_of, with_wrong_leader
 from kcli.reassignments.plan.partition_status import leaders_by_partition
 from kcli.reassignments.plan.preview import copy_warnings, disk_limit_warnings, preview
 from kcli.reassignments.policy import RulesFile
@@ -135,7 +137,10 @@ class Planner(NamedTuple):
     skip_leaderless  leave out, and name, partitions that have no leader to copy from; else the run waits for them
     explain          sentences about the goals that the plan does not reach
     cordons          what is cordoned before anything moves
-    demoted          the brokers that the plan demotes. It copies nothing, so it is also made while partitions move
+    demoted          the brokers that the plan demotes
+    only_reorders    whether the plan copies nothing, so that it is also made while partitions move
+    must_lead        the partitions of the planned layout that their preferred replica must lead in the end
+    on_success       is called when the plan has been applied and its goal is reached
     restrict         adds options of the command to the policy of a layout
     """
 
@@ -146,19 +151,17 @@ class Planner(NamedTuple):
     explain: Callable[[Comparison], Iterable[str]] = lambda _: ()
     cordons: Cordons = NO_CORDONS
     demoted: tuple[int, ...] = ()
+    only_reorders: bool = False
+    must_lead: Callable[[ReplicaLayout], Iterable[TopicPartition]] = lambda _: ()
+    on_success: Callable[[], None] = lambda: None
     restrict: Callable[[ReplicaLayout], ReplicaLayout] = lambda layout: layout
 
 
 class PlanInput(NamedTuple):
-    """A cluster or a snapshot.
-
-    min_isr    min.insync.replicas of its topics
-    demotions  the demoted brokers, each with the entry of the journal that has demoted it; None in a snapshot
-    """
+    """A cluster or a snapshot, with min.insync.replicas of its topics."""
 
     cluster: ClusterLayout
     min_isr: Mapping[str, int]
-    demotions: Mapping[int, str | None]
 
 
 def planner_options(body: Callable[..., Report]) -> options.Body:
@@ -167,7 +170,10 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
     @wraps(body)
     def connect(connection: Connection, plan_options: PlanOptions, **values: object) -> Report:
         plan_options.check()
-        plan_options = plan_options._replace(rules_file=policy.placement_rules(plan_options.rules, connection))
+        plan_options = plan_options._replace(
+            rules_file=policy.placement_rules(plan_options.rules, connection),
+            apply_options=plan_options.apply_options._replace(default_throttle=policy.default_throttle(connection)),
+        )
         if plan_options.snapshot is None:
             with options.open_admin(connection) as admin:
                 return body(admin=admin, plan_options=plan_options, **values)
@@ -199,16 +205,17 @@ def query_cluster(admin: Admin, window_ms: int | None, *, allows_moves: bool = F
         cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS)
     if allows_moves:
         moving |= _moving_partitions(admin)
-    demotions = policy.demotions(cluster.cluster_id, cluster.layout)
-    layout = cluster.layout._replace(moving=moving).with_policy(demoted=frozenset(demotions))
+    layout = policy.with_maintenance(cluster.layout._replace(moving=moving), cluster.cluster_id)
     min_isr = min_in_sync_replicas(admin, {topic for topic, _ in layout.partitions})
-    return PlanInput(cluster._replace(layout=layout), min_isr, demotions)
+    return PlanInput(cluster._replace(layout=layout), min_isr)
 
 
 def _moves_in_progress(admin: Admin, moving: Collection[TopicPartition]) -> Failure:
     message = f"{count_of(len(moving), 'reassignment')} in progress: a plan made now would soon be outdated"
     if entry := journal.unfinished_entry(admin.cluster_id(), moving):
-        advice = f"If the run {entry.id} is no longer active, resume it:"
+        if live_entry.is_running(entry.id):
+            return Failure(message, f"Wait for the run {entry.id}:", command=("reassign", "list", "--watch"))
+        advice = f"The run {entry.id} is no longer active. To resume it:"
         return Failure(message, advice, command=("reassign", "apply", entry.id))
     return Failure(message, "To list them:", command=("reassign", "--list"))
 
@@ -229,7 +236,7 @@ def read_snapshot(path: str) -> PlanInput:
     for warning in (*documents.mistyped_fields(document, "snapshot", path), *snapshots.capacity_warnings(document)):
         print_message(warning)
     cluster = snapshots.parse_snapshot(document, path)
-    return PlanInput(cluster, document.get("minInsyncReplicas", {}), dict.fromkeys(cluster.layout.policy.demoted))
+    return PlanInput(cluster, document.get("minInsyncReplicas", {}))
 
 
 def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, allows_moves: bool = False) -> PlanInput:
@@ -244,22 +251,22 @@ def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, allows_moves
 
 def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOptions) -> Report:
     """Make a plan, show its effects, and do what the options say."""
-    current, min_isr, demotions = read_cluster(admin, plan_options, allows_moves=bool(planner.demoted))
+    current, min_isr = read_cluster(admin, plan_options, allows_moves=planner.only_reorders)
     layout = planner.restrict(snapshots.with_added_brokers(current.layout, plan_options.add_brokers))
     if rules_file := plan_options.rules_file:
         # A sick broker must be demoted also if the rules are out of date.
-        if not planner.demoted:
+        if not planner.only_reorders:
             replica_placement.check_rules(layout, rules_file.rules)
         layout = replica_placement.with_rules(layout, rules_file.rules)
     moves = planner.make_moves(layout)
     leaderless = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
     rejected, rejections = obstacles.rejected_moves(layout, moves)
-    failures = (*render_batches.skipped(sorted(leaderless)), *rejections)
+    failures = (*render_runs.skipped(sorted(leaderless)), *rejections)
     moves = {key: replicas for key, replicas in moves.items() if key not in leaderless and key not in rejected}
     order = order_moves(layout, moves)
     order.check(layout.policy.max_disk)
 
-    throttle = plan_options.apply_options.throttle if plan_options.apply_options.throttle > 0 else None
+    throttle = plan_options.apply_options.fixed_rate or None
     rates = None if admin is None or throttle is None else _rates_of_copies(admin, layout, moves)
     effects = preview(
         layout if rates is None else layout._replace(rates=rates),
@@ -276,7 +283,7 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     notes = [
         *obstacles.added_brokers(current.layout, layout),
         *_origin_of_rules(plan_options.rules_file),
-        *obstacles.demoted_brokers(demotions),
+        *obstacles.brokers_in_maintenance(layout.policy, planner.demoted, planner.cordons),
         *planner.explain(comparison),
     ]
     print_result(
@@ -286,7 +293,18 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     former = {key: layout.partitions[key] for key in moves}
     plan = ReassignmentPlan(order.targets, current.cluster_id, former, planner.cordons, demoted=planner.demoted)
     data = {"action": planner.action, "preview": render_preview.preview_data(effects, comparison, notes)}
-    return write_and_execute(admin, plan.for_topics(current.topic_ids), data, plan_options, failures)
+    elections = set[TopicPartition]()
+    if admin is not None and plan_options.apply_options.elect:
+        elections = _pending_elections(admin, planner, planned_layout) - moves.keys()
+    return write_and_execute(
+        admin,
+        plan.for_topics(current.topic_ids),
+        data,
+        plan_options,
+        failures=failures,
+        elections=frozenset(elections),
+        on_success=planner.on_success,
+    )
 
 
 def _origin_of_rules(rules_file: RulesFile | None) -> Iterator[str]:
@@ -299,15 +317,24 @@ def write_and_execute(
     plan: ReassignmentPlan,
     preview_data: Mapping[str, object],
     plan_options: PlanOptions,
+    *,
     failures: tuple[str, ...] = (),
+    elections: frozenset[TopicPartition] = frozenset(),
+    on_success: Callable[[], None] = lambda: None,
 ) -> Report:
-    """Do what the options say with a plan whose effects have been shown."""
+    """Do what the options say with a plan whose effects have been shown.
+
+    elections  the partitions outside the plan whose preferred replica has to take over
+    """
     new_cordons = cordons.additions(admin, plan.cordons) if admin else []
     for change in new_cordons:
         print_result(f"\nThe plan first cordons {change.name}.\n", nl=False, text_only=True)
-    has_changes = bool(plan.targets or new_cordons)
+    if elections:
+        names = render_runs.names(sorted(elections))
+        print_result(f"\nThe plan elects the preferred leader of {names}.\n", nl=False, text_only=True)
+    has_changes = bool(plan.targets or new_cordons or elections)
     # Plans from snapshots are compared with one another, so an empty one is a result, too.
-    plan_file = plan_options.plan_file if has_changes or admin is None else None
+    plan_file = plan_options.plan_file if plan.targets or new_cordons or admin is None else None
     plan = plan._replace(max_disk=plan_options.apply_options.disk_limit)
     if plan_file is not None:
         write_plan(plan_file, plan)
@@ -320,13 +347,32 @@ def write_and_execute(
         **preview_data,
         "applied": None,
     }
-    if admin is None or not (has_changes and _is_confirmed(admin, plan, plan_options)):
+    if admin is None or not (_is_confirmed(admin, plan, plan_options) if has_changes else plan_options.is_carried_out):
         if plan_options.plan_file is None and not plan_options.yes:
             dry_runs.mark_as_dry_run()
-        return Report(_next_step(plan_options) if has_changes else "", data, failures)
-    resume = () if plan_options.plan_file is None else ("apply", plan_options.plan_file)
-    report = batches.carry_out(admin, plan, plan_options.apply_options, Task(resume))
-    return report._replace(data={**data, "applied": report.data}, failures=(*report.failures, *failures))
+        return Report(_next_step(plan_options._replace(plan_file=plan_file)) if has_changes else "", data, failures)
+    report = Report("", None)
+    # A drain or a demotion is recorded and checked even if nothing has to move.
+    if has_changes or plan.cordons or plan.demoted:
+        resume = () if plan_file is None else ("apply", plan_file)
+        report = apply_plan(admin, plan, plan_options.apply_options, Task(resume, leaders=elections))
+    failures = (*report.failures, *failures)
+    if not (failures or report.failed or report.exit_code):
+        on_success()
+    return report._replace(data={**data, "applied": report.data if has_changes else None}, failures=failures)
+
+
+def _pending_elections(admin: Admin, planner: Planner, planned_layout: ReplicaLayout) -> set[TopicPartition]:
+    """The partitions whose preferred replica has to take over, and does not lead now."""
+    purpose = EndState(demoted=frozenset(planner.demoted), leaders=frozenset(planner.must_lead(planned_layout)))
+    if not (purpose.demoted or purpose.leaders):
+        return set()
+    partitions = partitions_of(admin.describe_topics())
+    return {
+        partition
+        for partition in with_wrong_leader(purpose, partitions)
+        if purpose.demoted.isdisjoint(partitions[partition].replicas[:1]) and partition not in planned_layout.moving
+    }
 
 
 def _rates_of_copies(admin: Admin, layout: ReplicaLayout, moves: Moves) -> dict[TopicPartition, int]:

@@ -9,8 +9,9 @@ from kcli.client.model import ZERO_ID
 from kcli.client.model.moves import NO_CORDONS, ReassignmentPlan
 from kcli.command_line import options
 from kcli.command_line.options import Given
-from kcli.reassignments import batches, journal, render
-from kcli.reassignments.batches import ApplyOptions, Task
+from kcli.reassignments import journal, render
+from kcli.reassignments.apply_options import ApplyOptions, Task
+from kcli.reassignments.applying import apply_plan
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.options import with_apply_options
 from kcli.reassignments.output import with_kafka_errors
@@ -38,11 +39,12 @@ history = change_history.history_command(
 def rollback(admin: Admin, entry: str | None, apply_options: ApplyOptions, dry_run: bool, yes: bool) -> Report:
     """Restore the assignment from before a reassignment, by default the most recent one.
 
-    Shows the plan, cancels the reassignments in progress, and then runs like 'apply'. It also ends a demotion and
-    removes the cordon of a drain. Repeat the command to resume after an interruption; it never undoes a rollback.
+    Shows the plan, stops its run, cancels its reassignments in progress, and then runs like 'apply', with the throttle
+    and limits of that run. It also ends a demotion or a drain. Repeat the command to resume after an interruption; it
+    never undoes a rollback.
     """
     plan, task = plan_rollback(admin.cluster_id(), entry)
-    return batches.carry_out(admin, plan, apply_options, task._replace(yes=yes, dry_run=dry_run))
+    return apply_plan(admin, plan, apply_options, task._replace(yes=yes, dry_run=dry_run))
 
 
 def plan_rollback(cluster_id: str | None, entry_id: str | None) -> tuple[ReassignmentPlan, Task]:

@@ -23,7 +23,7 @@ EXAMPLES = """
 @options.output
 def snapshot(admin: Admin, window_ms: int | None) -> Report:
     """Print brokers and partitions with their sizes and produce rates as JSON, for offline planning."""
-    cluster, min_isr, _ = query_cluster(admin, window_ms)
+    cluster, min_isr = query_cluster(admin, window_ms)
     document = snapshot_document(cluster, min_isr)
     notes = [*problem_sentences(cluster.layout, cluster.layout.unhealthy), *unknown_weights(cluster.layout)]
     return Report(snapshot_text(document), document, advice="\n".join(notes) or None)

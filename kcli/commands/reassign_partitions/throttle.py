@@ -1,20 +1,19 @@
 """kcli reassign throttle: change the rate of the moves in progress, whoever has started them."""
 
-import time
-from collections.abc import Collection, Mapping
+from collections.abc import Iterable
 
 import click
 
 from kcli import guard
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ConfigKey
+from kcli.client.model.moves import RecordedReassignment
 from kcli.command_line import dry_runs, options
 from kcli.errors import Failure
-from kcli.reassignments import journal, throttles
+from kcli.reassignments import journal, live_entry, throttles
+from kcli.reassignments.apply_options import RATE_ADVICE
 from kcli.reassignments.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.plan.entries import unreleased_claims
-from kcli.reassignments.plan.throttle_claims import OtherThrottles, Throttle, claim_values
+from kcli.reassignments.plan.throttle_claims import OtherThrottles, claim_values
 from kcli.reassignments.plan.throttles import (
     DIRECTORY_RATE,
     ThrottleConfigs,
@@ -27,11 +26,6 @@ from kcli.report import Report
 from kcli.text.quantities import parse_rate
 from kcli.text.units import count_of, format_size
 
-# A run with --throttle auto notices a new rate before it sets its own, except in the moment between the two requests.
-# So the rate is read again after this time, and set again if it has been overwritten.
-CONFIRM_S = 0.2
-ATTEMPTS = 10
-
 
 @click.command(cls=options.Tool, examples="kcli reassign throttle 80MB")
 @click.argument("rate", metavar="BYTES/S")
@@ -41,8 +35,8 @@ ATTEMPTS = 10
 def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     """Change the throttle of the reassignments in progress, for example to 5000000, 50MB or 1GiB/s.
 
-    A running 'apply' adopts the new rate, even with --throttle auto, and restores the original throttle when it
-    finishes.
+    A run of 'apply' on this machine adopts the new rate, even with --throttle auto. A run on another machine keeps a
+    lower rate, and undoes a higher one.
     """
     bytes_per_s = _parse_positive_rate(rate)
     moves = admin.list_partition_reassignments()
@@ -54,7 +48,9 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     alive = {broker.id for broker in cluster.brokers}
     # A run has moments in which its last moves have ended, and the next have not begun. Their lists are still there.
     brokers = brokers_on(routes) if count else throttles.listed_brokers(admin)
-    if not (count or brokers):
+    unfinished = journal.unfinished_entry(cluster.id, moving_keys)
+    entries = live_entry.running_entries(cluster.id) or ([unfinished] if unfinished else [])
+    if not (count or brokers or entries):
         raise Failure("No reassignment is in progress", "To throttle a new one, start it with --throttle.")
     if dry_run:
         moving = count_of(count, "moving partition")
@@ -63,29 +59,23 @@ def throttle(admin: Admin, rate: str, dry_run: bool) -> Report:
     rates = dict.fromkeys(sorted(keys), str(bytes_per_s))
     configs, _ = throttles.read_throttles(admin, alive, {move.topic for move in moves})
     lists = extended_lists(routes, configs)
-    _record_claims(cluster.id, moving_keys, {**lists, **rates}, configs, bytes_per_s)
-    throttles.set_throttles(admin, lists, alive)
-    throttled = _set_and_confirm(admin, rates, alive)
+    _record_throttle(entries, {**lists, **rates}, configs, bytes_per_s)
+    throttled = throttles.set_throttles(admin, {**lists, **rates}, alive)
     throttles.warn_of_write_rates(admin, routes, bytes_per_s)
     text = f"The throttle is {format_size(bytes_per_s)}/s now, for {count_of(count, 'moving partition')}.\n"
     data = {"action": "throttle", "throttle": bytes_per_s, "brokers": sorted(throttled), "partitions": count}
     return Report(text, data)
 
 
-def _record_claims(
-    cluster_id: str | None,
-    moving: Collection[TopicPartition],
-    values: ThrottleConfigs,
-    configs: ThrottleConfigs,
-    bytes_per_s: int,
+def _record_throttle(
+    entries: Iterable[RecordedReassignment], values: ThrottleConfigs, configs: ThrottleConfigs, bytes_per_s: int
 ) -> None:
-    """If this machine has started the moves, their entry owns the new throttle, even if no command is waiting."""
-    entry = journal.unfinished_entry(cluster_id, moving)
-    if entry is not None:
+    """The entries change first, since a run sets its rate again. They own the new throttle, and restore the old."""
+    for entry in entries:
         guard.approve_change()
-        earlier = unreleased_claims(journal.recent_entries(cluster_id))
+        earlier = unreleased_claims(journal.recent_entries(entry.cluster_id))
         claims = {**entry.claims, **claim_values(values, configs, earlier, OtherThrottles())}
-        journal.record_throttle(entry.id, Throttle(bytes_per_s, claims=claims))
+        journal.record_throttle(entry.id, bytes_per_s, claims)
 
 
 def _parse_positive_rate(text: str) -> int:
@@ -93,24 +83,9 @@ def _parse_positive_rate(text: str) -> int:
         rate = parse_rate(text)
     except ValueError as error:
         advice = "An automatic throttle must be set when the plan is applied: --throttle auto."
-        raise Failure(f"'{text}' is not a rate", advice if text == "auto" else throttles.RATE_ADVICE) from error
+        raise Failure(f"'{text}' is not a rate", advice if text == "auto" else RATE_ADVICE) from error
     if rate <= 0:
         raise Failure(
             "The rate must be above 0", "To copy without a limit:", command=("reassign", "unthrottle", "--force")
         )
     return rate
-
-
-def _set_and_confirm(admin: Admin, rates: Mapping[ConfigKey, str], alive: Collection[int]) -> frozenset[int]:
-    """Returns the brokers that have the rate."""
-    for _ in range(ATTEMPTS):
-        brokers = throttles.set_throttles(admin, rates, alive)
-        time.sleep(CONFIRM_S)
-        configs, _ = throttles.read_throttles(admin, brokers, ())
-        others = sorted(int(key.name) for key, rate in rates.items() if configs.get(key, rate) != rate)
-        if not others:
-            return brokers
-    raise Failure(
-        f"Broker {others[0]} does not report the new rate",
-        "Another client may be changing the throttle, or the broker is lagging. Repeat the command.",
-    )

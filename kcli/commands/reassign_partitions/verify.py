@@ -1,23 +1,27 @@
 """--verify and --list: how far reassignments have progressed."""
 
 import time
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
-from kcli.command_line.progress import ProgressLine
+from kcli.commands.reassign_partitions.progress import MovesProgress
 from kcli.errors import FAILED, SUCCESS
-from kcli.printing import print_result
-from kcli.reassignments import queries, render
+from kcli.printing import print_message, print_result
+from kcli.reassignments import queries, render, render_runs
+from kcli.reassignments.output import ProgressBar
 from kcli.reassignments.plan.partition_status import (
     leaders_by_partition,
     log_dir_statuses,
     partition_statuses,
     replicas_by_partition,
 )
+from kcli.reassignments.run import monotonic_ms
 from kcli.reassignments.throttles import ClearedThrottles, clear_throttles, find_throttles, warn_of_throttles
 from kcli.report import Report
+from kcli.text.units import count_of
 
 IN_PROGRESS = 2  # the exit code of --strict
 POLL_S = 0.5
@@ -95,12 +99,18 @@ def list_reassignments(admin: Admin, *, controllers: bool, watch: bool) -> Repor
     """List the running reassignments. `controllers` says whether `admin` is connected to controllers."""
     moves = admin.list_partition_reassignments()
     print_result(render.listed(moves), nl=False, text_only=True)
-    while watch and moves:
-        time.sleep(POLL_S)
-        previous_moves = moves
-        moves = admin.list_partition_reassignments()
-        if moves != previous_moves:
-            print_result(render.listed(moves), nl=False, text_only=True)
+    progress = MovesProgress(admin)
+    with ProgressBar(is_requested=True) as bar:
+        if moves and bar.is_terminal and not (watch or controllers):
+            measured = progress.measure(moves, monotonic_ms())
+            print_message(render_runs.progress(measured) if measured else _unknown_progress(progress, moves))
+        while watch and moves:
+            _show_progress(bar, progress, () if controllers else moves)
+            time.sleep(POLL_S)
+            previous_moves = moves
+            moves = admin.list_partition_reassignments()
+            if moves != previous_moves:
+                print_result(render.listed(moves), nl=False, text_only=True)
     if not moves and not controllers:
         warn_of_throttles(admin)
     return Report("", {"action": "list", "reassignments": list(map(render.reassignment_data, moves))})
@@ -119,14 +129,29 @@ def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
 
 def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: int | None) -> PlanStatus:
     deadline = None if timeout_ms is None else time.monotonic() + timeout_ms / 1000
-    with ProgressLine() as progress:
+    partitions = {target.key for target in plan.targets}
+    progress = MovesProgress(admin, partitions)
+    with ProgressBar() as bar:
         while (status := _status(admin, plan)).is_moving:
-            if progress.is_terminal:
-                progress.show(render.progress(_copy_progress(admin, plan, status)))
+            _show_progress(bar, progress, [move for move in status.moves if move.key in partitions])
             if deadline is not None and time.monotonic() >= deadline:
                 break
             time.sleep(POLL_S)
     return status
+
+
+def _show_progress(bar: ProgressBar, progress: MovesProgress, moves: Sequence[Reassignment]) -> None:
+    now_ms = monotonic_ms()
+    if not (moves and bar.is_line_due(now_ms)):
+        return
+    if measured := progress.measure(moves, now_ms):
+        bar.update(measured, now_ms)
+    else:
+        bar.update_text(_unknown_progress(progress, moves), now_ms)
+
+
+def _unknown_progress(progress: MovesProgress, moves: Sequence[Reassignment]) -> str:
+    return f"{count_of(len(moves), 'partition')} moving; the bytes are unknown: {progress.problem}"
 
 
 def _copy_progress(admin: Admin, plan: ReassignmentPlan, status: PlanStatus) -> CopyProgress:

@@ -1,12 +1,12 @@
-"""Take leadership away from brokers by changing only the order of replicas."""
+"""Take leadership away from brokers, and give it back, by changing only the order of replicas."""
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Set
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment
 from kcli.errors import Failure, few_of
-from kcli.reassignments.model import Moves, ReplicaLayout
+from kcli.reassignments.model import Moves, ReplicaLayout, Replicas
 from kcli.reassignments.plan.controller_rules import controller_of, find_obstacle
 
 
@@ -57,24 +57,43 @@ def remaining_leaderships(before: ReplicaLayout, after: ReplicaLayout, demoted: 
         yield f"{reason}: {few_of(partitions)}."
 
 
-def lasting_demotions(
-    entries: Iterable[RecordedReassignment], rollbacks: Iterable[RecordedReassignment], layout: ReplicaLayout
-) -> dict[int, str]:
-    """The demoted brokers, each with the id of the last of these entries that has demoted it."""
-    undone = {rollback.undoes for rollback in rollbacks}
-    return {
-        broker: entry.id
-        for entry in entries
-        if entry.id not in undone
-        for broker in entry.demoted
-        if not _leads_again(broker, entry, layout)
-    }
+def with_original_orders(demotions: Iterable[RecordedReassignment]) -> list[RecordedReassignment]:
+    """If a demotion began with the order that an earlier one had left, its `former` becomes the order before both."""
+    originals = dict[tuple[TopicPartition, Replicas], Replicas]()
+    entries = []
+    for entry in demotions:
+        former = {row.key: originals.get((row.key, row.replicas), row.replicas) for row in entry.former}
+        originals |= {(row.key, row.replicas): former[row.key] for row in entry.plan if row.key in former}
+        entries.append(entry._replace(former=tuple(row._replace(replicas=former[row.key]) for row in entry.former)))
+    return entries
 
 
-def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
-    """Whether a broker has most of its partitions back: somebody has ended the demotion without this journal."""
-    given_up = [row.key for row in entry.former if row.replicas[:1] == (broker,) and row.key in layout.partitions]
-    return 2 * sum(layout.partitions[key][:1] == (broker,) for key in given_up) > len(given_up)
+def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[RecordedReassignment]]) -> Moves:
+    """Give each broker the position that it had before its demotions, among the replicas that a partition has now.
+
+    Raises Failure: a broker that is nowhere the preferred leader has no demotion to end, or a partition is moving.
+    """
+    positions = defaultdict[TopicPartition, dict[int, int]](dict)
+    for broker, entries in demotions.items():
+        if not entries and all(replicas[:1] != (broker,) for replicas in layout.partitions.values()):
+            message = f"Broker {broker} was not demoted from this machine"
+            raise Failure(message, "To give it leaders:", command=("reassign", "balance", "--leaders-only"))
+        for row in (row for entry in entries for row in entry.former):
+            if broker in row.replicas and broker in layout.partitions.get(row.key, ()):
+                position = row.replicas.index(broker)
+                positions[row.key][broker] = min(position, positions[row.key].get(broker, position))
+    if moving := sorted(layout.moving & positions.keys()):
+        message = f"The order of replicas cannot change while they are being reassigned: {few_of([*map(str, moving)])}"
+        raise Failure(message, "Repeat the command when they are done:", command=("reassign", "list", "--watch"))
+    moves = Moves()
+    for partition, previous in positions.items():
+        replicas = [broker for broker in layout.partitions[partition] if broker not in previous]
+        for broker in sorted(previous, key=previous.__getitem__):
+            replicas.insert(previous[broker], broker)
+        reordered = tuple(sorted(replicas, key=layout.policy.demoted.__contains__))
+        if reordered != layout.partitions[partition]:
+            moves[partition] = reordered
+    return moves
 
 
 def _check_brokers(layout: ReplicaLayout, demoted: Set[int]) -> None:

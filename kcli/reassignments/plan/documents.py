@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, TargetReplicas, ThrottleClaim
+from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, RunLimits, TargetReplicas, ThrottleClaim
 from kcli.errors import Failure
 
 VERSION = 1
@@ -119,7 +119,9 @@ def is_valid_journal_entry(document: Any) -> bool:
         and type(document.get("outcome", "")) in (str, type(None))
         and _has_valid_limits(document)
         and (type(document.get("throttle")) in (int, type(None)) or document["throttle"] == "auto")
-        and _are_broker_ids(document.get("demoted", []))
+        and all(_are_broker_ids(document.get(field, [])) for field in ("demoted", "ended"))
+        and _are_valid_run_limits(document.get("limits", {}))
+        and type(document.get("stop_requested", False)) is bool
         and type(document.get("claims", [])) is list
         and all(map(_is_valid_claim, document.get("claims", [])))
         and all(_are_valid_cordons(document.get(field, {})) for field in ("cordons", "former_cordons"))
@@ -138,6 +140,12 @@ def _has_valid_limits(document: Mapping[str, Any]) -> bool:
         type(topic_ids) is dict
         and all(type(topic_id) is str for topic_id in topic_ids.values())
         and (max_disk is None or (type(max_disk) in (int, float) and 0 < max_disk <= 1))
+    )
+
+
+def _are_valid_run_limits(limits: Any) -> bool:
+    return type(limits) is dict and all(
+        type(value) is RunLimits.__annotations__.get(name) for name, value in limits.items()
     )
 
 

@@ -41,11 +41,11 @@ def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
 
 
 def _last_about(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
-    """The last entry that concerns a partition of the plan, or what it cordons; None if that was rolled back."""
+    """The last entry about a partition of the plan, or about what it cordons; None if it was rolled back or ended."""
     keys = {target.key for target in plan.targets}
     for entry in entries:
         if any(target.key in keys for target in entry.plan) or (plan.cordons and entry.cordons == plan.cordons):
-            return None if any(other.undoes == entry.id for other in entries) else entry
+            return None if entry.ended or any(other.undoes == entry.id for other in entries) else entry
     return None
 
 
@@ -63,11 +63,6 @@ def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) 
         for target in entry.plan
     )
     return entry if is_same else None
-
-
-def throttle_in_force(entry: RecordedReassignment | None) -> int | str | None:
-    """The throttle of a run that was cut off. One that has reached its end has restored the former throttles."""
-    return entry.throttle if entry and entry.outcome in (None, "interrupted") else None
 
 
 def with_entry(plan: ReassignmentPlan, entry: RecordedReassignment) -> ReassignmentPlan:
@@ -88,6 +83,13 @@ def continued_drain(entries: Entries, plan: ReassignmentPlan) -> RecordedReassig
     return entry if is_same_drain else None
 
 
+def is_purpose_recorded(entries: Entries, plan: ReassignmentPlan) -> bool:
+    """Whether the journal already knows what the plan drains or demotes. It is True of a plan that does neither."""
+    in_effect = [entry for entry in entries if not entry.ended and all(other.undoes != entry.id for other in entries)]
+    is_drained = not plan.cordons or any(entry.cordons == plan.cordons for entry in in_effect)
+    return is_drained and {*plan.demoted} <= {broker for entry in in_effect for broker in entry.demoted}
+
+
 def continuation(
     earlier: RecordedReassignment, entry: RecordedReassignment, *, is_same_plan: bool
 ) -> RecordedReassignment:
@@ -100,6 +102,9 @@ def continuation(
         former_cordons={**entry.former_cordons, **earlier.former_cordons},
         topic_ids={**(entry.topic_ids or {}), **(earlier.topic_ids or {})},
         max_disk=entry.max_disk,
+        throttle=entry.throttle,
+        limits=entry.limits,
+        stop_requested=False,
     )
 
 

@@ -17,7 +17,8 @@ from kcli.reassignments.plan.controller_rules import find_obstacle
 from kcli.reassignments.plan.copies import Copy
 from kcli.reassignments.plan.copies_in_flight import copies_in_flight, partition_sizes
 from kcli.reassignments.plan.observation import Observation
-from kcli.reassignments.plan.reconcile import Goal, is_moving_to, missing_reason
+from kcli.reassignments.plan.run_state import Goal
+from kcli.reassignments.plan.stages import is_moving_to, missing_reason
 
 
 def can_resume(plan: ReassignmentPlan, entry: RecordedReassignment, cluster: Observation) -> bool:
@@ -79,13 +80,14 @@ def goal_of(plan: ReassignmentPlan, cluster: Observation, *, force: bool, is_beg
     )
 
 
-def overwritten_changes(plan: ReassignmentPlan, goal: Goal) -> list[TopicPartition]:
+def overwritten_changes(plan: ReassignmentPlan, goal: Goal, cluster: Observation) -> list[TopicPartition]:
     """The partitions that have changed since the plan was made, and move nevertheless: reordered ones, or by force."""
     return [
         target.key
         for target in plan.targets
         if target.key in plan.former
         and target.key in goal.origins
+        and not is_moving_to(target, cluster)
         and goal.origins[target.key] not in (plan.former[target.key], target.replicas)
     ]
 

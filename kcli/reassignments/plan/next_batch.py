@@ -10,6 +10,9 @@ from kcli.reassignments.plan.copies import MOVES_PER_BROKER, BrokerSlots, Copy
 
 BROKER_TIMEOUT_MS = 300_000
 BATCH_SIZE = 50
+# The values of --abort-on.
+UNDER_REPLICATED = "under-replicated"
+NEVER = "none"
 
 
 class Pace(NamedTuple):
@@ -17,14 +20,15 @@ class Pace(NamedTuple):
 
     batch_size         partitions that move, and leaders that are elected
     max_moving_bytes   bytes to copy; a larger partition moves alone; None: no limit
-    abort              stop when other partitions become under-replicated
-    broker_timeout_ms  how long a partition waits for a broker, or for room on a disk
+    abort_on           what follows when partitions outside the plan become under-replicated. None: start no new moves
+                       until they recover; UNDER_REPLICATED: cancel the moves and stop; NEVER: continue
+    broker_timeout_ms  how long a partition waits for a broker, for room on a disk, or for the cluster to recover
     moves_per_broker   partitions that one broker sends or receives, apart from small ones
     """
 
     batch_size: int = BATCH_SIZE
     max_moving_bytes: int | None = None
-    abort: bool = True
+    abort_on: str | None = None
     broker_timeout_ms: int = BROKER_TIMEOUT_MS
     moves_per_broker: int = MOVES_PER_BROKER
 

@@ -2,11 +2,11 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator
 
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
-from kcli.reassignments.model import Moves, ReplicaLayout
+from kcli.reassignments.model import Moves, Policy, ReplicaLayout
 from kcli.reassignments.plan.balancing import copyable_partitions, reorderable_partitions
 from kcli.reassignments.plan.balancing.assignment import NEGLIGIBLE_BYTES
 from kcli.reassignments.plan.balancing.skew import Overload, UnevenLeaders
@@ -78,11 +78,12 @@ def unhealthy_destinations(comparison: Comparison, chosen: Collection[int | None
     yield from problem_sentences(layout, used)
 
 
-def demoted_brokers(demotions: Mapping[int, str | None]) -> Iterator[str]:
-    """A sentence for each demoted broker, given the entry of the journal that has demoted it, if that is known."""
-    for broker, entry in sorted(demotions.items()):
-        ending = f" until the rollback of {entry}" if entry else ""
-        yield f"Broker {broker} is demoted and is assigned no leaders{ending}."
+def brokers_in_maintenance(policy: Policy, demoting: Collection[int], draining: Collection[int]) -> Iterator[str]:
+    """A sentence for each demoted or drained broker, unless the plan itself demotes or drains it."""
+    for broker in sorted(policy.demoted.difference(demoting)):
+        yield f"Broker {broker} is demoted and is assigned no leaders until 'kcli reassign demote {broker} --end'."
+    for broker in sorted(policy.drained.difference(draining)):
+        yield f"Broker {broker} is drained and is assigned no replicas until 'kcli reassign drain {broker} --end'."
 
 
 def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartition], tuple[str, ...]]:

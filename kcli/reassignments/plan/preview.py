@@ -51,7 +51,11 @@ def preview(
         )
         for broker in sorted(layout.brokers)
     )
-    warnings = (*_too_few_replicas(layout, moves, min_isr), *_worse_racks(layout, moves), *_low_disk_space(rows, disks))
+    warnings = (
+        *too_few_replicas(layout.partitions, moves, min_isr),
+        *_worse_racks(layout, moves),
+        *_low_disk_space(rows, disks),
+    )
     seconds = None
     if throttle is not None:
         planned = [_copy(layout, key, replicas) for key, replicas in moves.items()]
@@ -87,13 +91,13 @@ def _load(loads: BrokerLoads, broker: int) -> BrokerLoad:
     return BrokerLoad(loads.replicas[broker], loads.leaders[broker], loads.bytes[broker])
 
 
-def _too_few_replicas(
-    layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]
+def too_few_replicas(
+    partitions: Mapping[TopicPartition, Replicas], moves: Mapping[TopicPartition, Replicas], min_isr: Mapping[str, int]
 ) -> Iterator[str]:
     """Warnings about topics whose new replication factor leaves no replica to spare."""
     topics = defaultdict[tuple[int, int], set[str]](set)
     for key, replicas in moves.items():
-        if len(replicas) != len(layout.partitions[key]):
+        if len(replicas) != len(partitions[key]):
             topics[len(replicas), min_isr.get(key.topic, 1)].add(key.topic)
     for (factor, required), names in sorted(topics.items()):
         subject = f"{few_of(sorted(names), most=MAX_NAMED)} would have {count_of(factor, 'replica')}"

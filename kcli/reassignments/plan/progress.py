@@ -3,15 +3,17 @@
 All figures follow from the sizes of replicas, which are read again and again, because producers go on writing.
 """
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Collection, Iterable, Mapping
 from itertools import pairwise
+from math import ceil
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress, ReplicaKey
 from kcli.reassignments.plan.auto_throttle import ReplicaSizes
-from kcli.reassignments.plan.copies import SMALL_BYTES, Copy
+from kcli.reassignments.plan.copies import SMALL_BYTES, Copy, Link
+from kcli.reassignments.plan.partition_status import LogDirs, future_replica_sizes, replica_sizes
 
 # Rates are means over this time. It is longer than Apache Kafka's quota window of 11 s, in which copying is uneven.
 WINDOW_MS = 30_000
@@ -48,6 +50,16 @@ class Readings:
         return self._readings[0].lacking - self._readings[-1].lacking
 
     @property
+    def gain_rate(self) -> float:
+        """The bytes per second by which the lack shrinks. It allows for what producers write meanwhile."""
+        return 1000 * self.gained / self.span_ms if self.span_ms else 0
+
+    def has_shrunk(self, reading: Reading) -> bool:
+        """Whether retention or compaction has cut the logs since the last reading, or a new replica has begun again."""
+        last = self._readings[-1]
+        return reading.total < last.total or reading.total - reading.lacking < last.total - last.lacking
+
+    @property
     def write_rate(self) -> int:
         """The growth of the total in bytes per second, apart from the moments at which retention has reduced it."""
         return _rate_of_growth((reading.time_ms, reading.total) for reading in self._readings)
@@ -64,48 +76,79 @@ def _rate_of_growth(sizes: Iterable[tuple[int, int]]) -> int:
     return 1000 * sum(growth for _, growth in steps) // elapsed_ms if elapsed_ms else 0
 
 
-class ProgressMeter:
-    """Follows the copies of a plan. `bytes_to_copy` has each partition's bytes, as they are known at the start."""
+def sizes_at(log_dirs: LogDirs, now_ms: int) -> ReplicaSizes:
+    return ReplicaSizes(now_ms, replica_sizes(log_dirs), future_replica_sizes(log_dirs))
 
-    def __init__(self, bytes_to_copy: Mapping[TopicPartition, int]) -> None:
-        self._totals = dict(bytes_to_copy)
-        self._lacking = dict(bytes_to_copy)
+
+class ProgressMeter:
+    """Follows the copies of a plan, which are given with their sizes at the start. More may join later.
+
+    partitions  the number of partitions in the plan, including those that copy nothing
+    """
+
+    def __init__(self, copies: Iterable[Copy], partitions: int = 0) -> None:
+        self._partitions = partitions
+        self._totals = dict[TopicPartition, int]()
+        self._lacking = dict[TopicPartition, Mapping[Link, int]]()
+        for copy in copies:
+            self._totals[copy.key] = copy.size * len(copy.receivers)
+            self._lacking[copy.key] = {link: copy.size * times for link, times in copy.links.items()}
         self._moving = dict[TopicPartition, tuple[Copy, Readings]]()
-        self._new_replica_sizes = dict[tuple[str, int, int], int]()
+        self._new_replica_sizes = dict[ReplicaKey, int]()
         self._overall = Readings()
+        self._links = dict[Link, Readings]()
+        self._is_broker_silent = False
         self._done = 0
-        self._last = Reading(0, sum(bytes_to_copy.values()), sum(bytes_to_copy.values()))
 
     def record(self, moving: Iterable[Copy], done: Collection[TopicPartition], sizes: ReplicaSizes) -> None:
-        """Take a reading. A partition whose leader has not answered keeps its last figures.
+        """Take a reading. A partition whose leader has not responded keeps its last figures.
 
-        So does a new replica whose broker no longer answers. Until it does, the rate and the time left are unknown.
+        So does a new replica whose broker no longer responds. Until it does, the rate and the time left are unknown.
         """
         previous = self._moving
         self._moving = {}
+        self._is_broker_silent = False
         for copy in moving:
             size = None if copy.leader is None else sizes.sizes.get(ReplicaKey(*copy.key, copy.leader))
             if size is None or not copy.receivers:
                 continue
-            lacking = sum(max(0, size - self._copied_bytes(copy, broker, sizes)) for broker in copy.receivers)
-            self._totals[copy.key] = size * len(copy.receivers)
-            self._lacking[copy.key] = lacking
-            readings = previous[copy.key][1] if copy.key in previous else Readings()
-            readings.add(Reading(sizes.time_ms, self._totals[copy.key], lacking))
+            lacking = {broker: max(0, size - self._copied_bytes(copy, broker, sizes)) for broker in copy.receivers}
+            reading = Reading(sizes.time_ms, size * len(copy.receivers), sum(lacking.values()))
+            self._totals[copy.key] = reading.total
+            self._lacking[copy.key] = {
+                (broker, way): sum(map(lacking.__getitem__, copy.destinations)) if way == "sends" else lacking[broker]
+                for broker, way in copy.links
+            }
+            _, readings = previous.get(copy.key, (copy, None))
+            if readings is None or readings.has_shrunk(reading):
+                readings = Readings()
+            readings.add(reading)
             if readings.span_ms >= MIN_WINDOW_MS:
                 copy = copy._replace(write_rate=readings.write_rate // len(copy.receivers))
             self._moving[copy.key] = copy._replace(size=size), readings
-        self._lacking.update(dict.fromkeys(done, 0))
+            for link in copy.links:
+                self._links.setdefault(link, Readings())
+        for partition in done:
+            self._lacking.pop(partition, None)
         self._done = len(done)
-        self._last = Reading(sizes.time_ms, sum(self._totals.values()), sum(self._lacking.values()))
-        self._overall.add(self._last)
+        if self._is_broker_silent:
+            self._overall = Readings()
+        lacking_by_link = self._lacking_by_link()
+        self._overall.add(Reading(sizes.time_ms, sum(self._totals.values()), _lacking_bytes(lacking_by_link)))
+        for link, readings in self._links.items():
+            readings.add(Reading(sizes.time_ms, 0, lacking_by_link[link]))
+
+    def _lacking_by_link(self) -> Counter[Link]:
+        lacking = Counter[Link]()
+        for links in self._lacking.values():
+            lacking.update(links)
+        return lacking
 
     def _copied_bytes(self, copy: Copy, broker: int, sizes: ReplicaSizes) -> int:
         replica = ReplicaKey(*copy.key, broker)
         has_begun = replica in self._new_replica_sizes
         if replica not in sizes.sizes:
-            if has_begun:
-                self._overall = Readings()
+            self._is_broker_silent |= has_begun
         elif replica in sizes.futures and broker in copy.relocating:
             self._new_replica_sizes[replica] = sizes.futures[replica]
         elif has_begun or broker in copy.destinations:
@@ -114,9 +157,10 @@ class ProgressMeter:
         return self._new_replica_sizes.get(replica, 0)
 
     def restart(self) -> None:
-        """Measure all rates anew, because those so far belong to another throttle."""
-        self._moving = {key: (copy, Readings()) for key, (copy, _) in self._moving.items()}
+        """Measure all rates again, because the readings so far belong to another throttle."""
+        self._moving = {}
         self._overall = Readings()
+        self._links = {}
 
     @property
     def copies(self) -> list[Copy]:
@@ -135,20 +179,44 @@ class ProgressMeter:
             or (readings.span_ms >= MIN_WINDOW_MS and readings.gained < 0 and throttle and copy.is_endless(throttle))
         ]
 
+    def stalled(self) -> list[TopicPartition]:
+        """The partitions whose new replicas have copied nothing for a whole window."""
+        return [
+            partition
+            for partition, (_, readings) in self._moving.items()
+            if readings.span_ms >= WINDOW_MS and not readings.copy_rate and any(self._lacking[partition].values())
+        ]
+
     def progress(self, throttle: int | None) -> PlanProgress:
-        """The time that is left follows from how fast the lack shrinks, so it includes what is written meanwhile."""
-        _, total, lacking = self._last
+        lacking = self._lacking_by_link()
+        total = sum(self._totals.values())
         is_falling_behind = bool(self.falling_behind(throttle))
-        seconds = None if lacking else 0
-        if lacking and self._overall.span_ms and self._overall.gained > 0 and not is_falling_behind:
-            seconds = -(-lacking * self._overall.span_ms // (1000 * self._overall.gained))
-        rate = self._overall.copy_rate or None
         return PlanProgress(
             partitions=self._done,
-            of_partitions=len(self._totals),
-            copied=total - lacking,
+            of_partitions=max(self._partitions, len(self._totals), self._done),
+            copied=total - _lacking_bytes(lacking),
             total=total,
-            rate=rate,
-            seconds=seconds,
+            rate=self._overall.copy_rate or None,
+            seconds=None if is_falling_behind or self._is_broker_silent else self._seconds_left(lacking, throttle),
             falling_behind=is_falling_behind,
         )
+
+    def _seconds_left(self, lacking: Counter[Link], throttle: int | None) -> int | None:
+        """The broker with the most left to copy decides the time.
+
+        Until its speed is measured, the throttle stands for it. A broker that has not begun is as fast as the fastest.
+        """
+        if not lacking.total():
+            return 0
+        [(busiest, remaining)] = lacking.most_common(1)
+        gain_rates = {link: readings.gain_rate for link, readings in self._links.items()}
+        if throttle and self._overall.span_ms < MIN_WINDOW_MS:
+            rate = float(throttle - sum(copy.write_rate * copy.links.get(busiest, 0) for copy in self.copies))
+        else:
+            rate = gain_rates.get(busiest, max(gain_rates.values(), default=0))
+        return ceil(remaining / rate) if rate > 0 else None
+
+
+def _lacking_bytes(lacking: Mapping[Link, int]) -> int:
+    """Each byte that a leader has to send is also counted where it arrives."""
+    return sum(size for (_, way), size in lacking.items() if way != "sends")

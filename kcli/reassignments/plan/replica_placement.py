@@ -76,8 +76,9 @@ def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> 
         raise Failure(f"{refusal}: it is being drained too", "Specify a different broker with --to.")
     if successor not in layout.brokers:
         raise Failure(f"{refusal}: it is not alive", "Start it, or specify a different broker with --to.")
-    if successor in layout.cordoned:
-        raise Failure(f"{refusal}: it is cordoned", "To remove the cordon:", command=_lift_cordon(successor))
+    if successor in layout.cordoned | layout.policy.drained:
+        state = "cordoned" if successor in layout.cordoned else "drained"
+        raise Failure(f"{refusal}: it is {state}", "To let it have replicas again:", command=_end_drain(successor))
     moves = Moves()
     for key, replicas in layout.partitions.items():
         is_allowed = layout.allowed_brokers(key.topic, frozenset({successor}))
@@ -88,8 +89,8 @@ def _replace(layout: ReplicaLayout, leaving: frozenset[int], successor: int) -> 
     return moves
 
 
-def _lift_cordon(broker: int) -> tuple[str, ...]:
-    return "configs", "--alter", "--broker", str(broker), "--delete-config", "cordoned.log.dirs"
+def _end_drain(broker: int) -> tuple[str, ...]:
+    return "reassign", "drain", str(broker), "--end", "--execute"
 
 
 def _within_rules(
@@ -103,7 +104,7 @@ def _within_rules(
 
 def _usable(layout: ReplicaLayout, key: TopicPartition, placement: Placement) -> frozenset[int]:
     """The brokers that may hold a partition. A cordoned one keeps it if nothing changes, or the release allows it."""
-    if not layout.cordoned:
+    if not (layout.cordoned or layout.policy.drained):
         return placement.brokers
     replicas = layout.partitions[key]
     is_in_place = len(replicas) == placement.factor and placement.brokers.issuperset(replicas)
@@ -112,7 +113,7 @@ def _usable(layout: ReplicaLayout, key: TopicPartition, placement: Placement) ->
         for broker in layout.cordoned.intersection(replicas)
         if is_in_place or not find_obstacle(controller_of(layout), replicas, (broker,))
     ]
-    return placement.brokers - layout.cordoned.difference(staying)
+    return placement.brokers - layout.cordoned.difference(staying) - layout.policy.drained.difference(replicas)
 
 
 def _place(layout: ReplicaLayout, placements: Mapping[TopicPartition, Placement]) -> Moves:
@@ -136,9 +137,9 @@ def _cannot_place(
         if dead := layout.allowed_brokers(key.topic, layout.dead_brokers.difference(leaving, layout.unregistered)):
             return Failure(message, f"Wait for {brokers_text(dead)} to come back, or add a broker.")
         if placement.factor <= len(placement.brokers):
-            cordoned = sorted(placement.brokers - usable)
-            advice = f"Cordoned: {', '.join(map(str, cordoned))}. Add a broker, or remove a cordon:"
-            return Failure(message, advice, command=_lift_cordon(cordoned[0]))
+            closed = sorted(placement.brokers - usable)
+            advice = f"Cordoned or drained: {', '.join(map(str, closed))}. Add a broker, or use one of these again:"
+            return Failure(message, advice, command=_end_drain(closed[0]))
     if leaving and key.topic not in layout.policy.rules:
         return Failure(message, "Add a broker first.")
     reason = "The placement rules allow" if key.topic in layout.policy.rules else "Their ids"

@@ -79,6 +79,10 @@ def parse_list(text: str | None) -> set[str]:
     return {item.strip() for item in (text or "").split(",")} - {""}
 
 
+def has_empty_item(text: str | None) -> bool:
+    return text is not None and "," in text and not all(item.strip() for item in text.split(","))
+
+
 def list_text(items: Iterable[str]) -> str | None:
     """As in Kafka's tool, the items are sorted as text: 10:1 before 2:1. None stands for an empty list."""
     return ",".join(sorted(items)) or None

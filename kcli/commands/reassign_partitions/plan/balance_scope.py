@@ -23,7 +23,9 @@ class BalanceScope(NamedTuple):
             raise Failure("All brokers are cordoned: there is nothing to balance", advice)
         layout = layout.with_policy(tolerance=self.tolerance or TOLERANCE, excluded=self.exclude_brokers)
         if not layout.eligible_brokers:
-            raise Failure("All brokers are excluded or cordoned: there is nothing to balance", "Exclude fewer brokers.")
+            raise Failure(
+                "All brokers are excluded, cordoned or drained: there is nothing to balance", "Exclude fewer brokers."
+            )
         return layout
 
     def topics(self, layout: ReplicaLayout) -> set[str]:

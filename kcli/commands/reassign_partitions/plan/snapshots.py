@@ -65,6 +65,7 @@ def _broker_row(cluster: ClusterLayout, broker: int) -> Row:
         "freeBytes": free,
         "cordoned": broker in layout.cordoned,
         **({"demoted": True} if broker in layout.policy.demoted else {}),
+        **({"drained": True} if broker in layout.policy.drained else {}),
         **({"unlistedReplicas": True} if layout.unhealthy.get(broker) is BrokerProblem.UNLISTED_REPLICAS else {}),
         "directories": directories,
     }
@@ -166,7 +167,10 @@ def parse_snapshot(document: Mapping[str, Any], name: str) -> ClusterLayout:
         disks=disks,
         cordoned=cordoned_brokers(log_dirs) | {broker for broker, row in alive.items() if row.get("cordoned")},
         log_dirs=log_dirs,
-        policy=Policy(demoted=frozenset(row["id"] for row in document["brokers"] if row.get("demoted"))),
+        policy=Policy(
+            demoted=frozenset(row["id"] for row in document["brokers"] if row.get("demoted")),
+            drained=frozenset(row["id"] for row in document["brokers"] if row.get("drained")),
+        ),
     )
     with_unlisted_replicas = {broker for broker, row in alive.items() if row.get("unlistedReplicas")}
     layout = layout._replace(

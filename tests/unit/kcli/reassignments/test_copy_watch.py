@@ -3,9 +3,10 @@
 import pytest
 
 from kcli.client.model import Broker, Partition, TopicPartition
-from kcli.client.model.moves import LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
-from kcli.reassignments.batches import ApplyOptions
-from kcli.reassignments.plan.throttles import LEADER_RATE, RATE_SETTINGS
+from kcli.client.model.moves import ANY, LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
+from kcli.reassignments import journal
+from kcli.reassignments.apply_options import ApplyOptions
+from kcli.reassignments.plan.throttles import LEADER_RATE
 from tests.support.operator import Operator
 from tests.support.world import World
 
@@ -22,7 +23,7 @@ class BusyCluster(World):
         self.add("orders", [Partition(0, 1, (1, 2), (1, 2))])
         self.sizes, self.now_ms = {1: 5000 * MB, 2: 5000 * MB, 3: 0}, 0
         self.operator = Operator(self, home)
-        self.operator.apply(ReassignmentPlan((TargetReplicas(*KEY, BROKERS),)), ApplyOptions(**options))
+        self.operator.apply(ReassignmentPlan((TargetReplicas(*KEY, BROKERS, (ANY,) * 3),)), ApplyOptions(**options))
         self.operator.step(self.now_ms)
         self.operator.step(self.now_ms)
         self.operator.output.clear()
@@ -32,8 +33,10 @@ class BusyCluster(World):
         return int(self.settings["3"][LEADER_RATE])
 
     def set_rate(self, rate):
-        for broker in BROKERS:
-            self.settings[str(broker)] |= dict.fromkeys(RATE_SETTINGS, str(rate))
+        with self.operator.machine():
+            [entry] = journal.recent_entries(self.describe_cluster().id)
+            journal.record_throttle(entry.id, rate, entry.claims)
+        self.operator.step(self.now_ms)
 
     def describe_log_dirs(self, broker, partitions=None):
         return (LogDirectory("/data", 0, (StoredReplica(*KEY, self.sizes[broker], 0, False),)),)
@@ -49,18 +52,18 @@ class BusyCluster(World):
 
 
 def test_an_automatic_throttle_rises_until_a_follower_lags(tmp_path):
-    cluster = BusyCluster(tmp_path, auto_throttle=True)
+    cluster = BusyCluster(tmp_path, throttle="auto")
     assert [cluster.step(), cluster.step(), cluster.step(follower_rate=MB), cluster.step()] == [15, 22, 11, 11]
     assert cluster.operator.output == [
         "The throttle is now 15.0 MB/s.",
         "The throttle is now 22.5 MB/s.",
-        "Other replicas lag. The throttle is now 11.3 MB/s.",
+        "Other replicas lag. The throttle is now 11.2 MB/s.",
     ]
 
 
 @pytest.mark.parametrize("megabytes", [80, 15])
 def test_an_automatic_throttle_never_overwrites_the_rate_of_the_user(megabytes, tmp_path):
-    cluster = BusyCluster(tmp_path, auto_throttle=True)
+    cluster = BusyCluster(tmp_path, throttle="auto")
     assert cluster.step() == 15
     cluster.set_rate(megabytes * MB)
     assert [cluster.step(), cluster.step(follower_rate=0)] == [megabytes, megabytes]
@@ -72,7 +75,7 @@ def test_a_move_that_cannot_end_is_named_once_and_no_more_after_the_throttle_was
         cluster.step()
     assert cluster.operator.output[-1].endswith("falling behind")
     cluster.set_rate(3 * MB)
-    for _ in range(3):
+    for _ in range(4):
         cluster.step()
     assert cluster.operator.output[-1].endswith("3.0 MB/s, 1h 23m left")
     assert [line for line in cluster.operator.output if "copied" not in line] == [

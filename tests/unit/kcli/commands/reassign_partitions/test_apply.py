@@ -180,20 +180,19 @@ def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) 
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
     settings = settings_at(3, world, "4")
     data, code = run_json("apply plan.json --throttle auto --interval 1", world, tmp_path)
-    assert (code, settings[THROTTLES], data["throttle"]) == (0, "10000001", 10_000_001)
+    assert (code, settings[THROTTLES], data["throttle"]) == (0, "10000000", 10_000_000)
     assert set_settings(world) == CORDON_OF_3
 
 
 @pytest.mark.parametrize("option", ["", "--throttle=9", "--throttle=auto"])
-def test_a_run_keeps_a_rate_that_is_set_from_elsewhere(option: str, script: Script, tmp_path: Path) -> None:
-    run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
-    script(f"at 3 set 1 {THROTTLES}=5000 follower.replication.throttled.rate=5000")
-    script("at 3 set orders follower.replication.throttled.replicas=0:1")
-    of_broker, of_topic = settings_at(9, script.world, "4"), settings_at(9, script.world, "orders")
-    _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), script.world, tmp_path)
+def test_a_run_adopts_the_rate_of_the_throttle_command(option: str, world: World, tmp_path: Path) -> None:
+    run_json("drain 3 --plan-file plan.json", world, tmp_path)
+    world.later(3, lambda: run_json("throttle 5000", world, tmp_path))
+    of_broker, of_topic = settings_at(10, world, "4"), settings_at(10, world, "orders")
+    _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), world, tmp_path)
     assert (code, err.count("The throttle was set to 5.0 kB/s by another command")) == (0, 1)
     assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("5000", "2:4")
-    assert set_settings(script.world) == CORDON_OF_3
+    assert set_settings(world) == CORDON_OF_3
 
 
 def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_path: Path) -> None:
@@ -218,10 +217,12 @@ def test_throttle_refuses_what_it_cannot_do(rate: str, message: str, world: Worl
     assert (code, err.startswith(message), any(world.settings.values())) == (1, True, False)
 
 
-def test_a_run_stops_if_other_partitions_become_under_replicated(script: Script, tmp_path: Path) -> None:
+def test_abort_on_stops_a_run_if_other_partitions_become_under_replicated(script: Script, tmp_path: Path) -> None:
     run_json("drain 3 --plan-file plan.json", script.world, tmp_path)
     script("steps never\nat 4 isr audit 0 2")
-    data, code = run_json("apply plan.json --throttle 9 --interval 1", script.world, tmp_path)
+    data, code = run_json(
+        "apply plan.json --throttle 9 --interval 1 --abort-on under-replicated", script.world, tmp_path
+    )
     assert (code, data["outcome"], data["underReplicated"]) == (1, "stopped", AUDIT)
     assert script.world.moves == {}
     assert not any(THROTTLES in settings for settings in script.world.settings.values())
@@ -331,7 +332,7 @@ def test_a_signal_is_raised_only_once_and_between_requests() -> None:
             signal.raise_signal(signal.SIGINT)
 
 
-@pytest.mark.parametrize(("throttle", "rate"), [("5MB", "5000000"), ("auto", "10000001")])
+@pytest.mark.parametrize(("throttle", "rate"), [("5MB", "5000000"), ("auto", "10000000")])
 def test_the_drain_of_a_disk_is_throttled_while_it_runs(throttle, rate, script, tmp_path) -> None:
     script("dirs 2 /a /b\nsettle")
     run_json("drain 2:/a --plan-file plan.json", script.world, tmp_path)

@@ -4,8 +4,9 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment, TargetReplicas
+from kcli.errors import Failure
 from kcli.reassignments.model import Release, TopicRule
-from kcli.reassignments.plan.demotion import demote, lasting_demotions, remaining_leaderships
+from kcli.reassignments.plan.demotion import demote, remaining_leaderships, restore_orders
 from tests.support.replica_layouts import text
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
@@ -59,10 +60,17 @@ def test_a_partition_that_cannot_be_reordered_is_named_and_the_others_are(state,
     assert notes(layout, {1}) == [f"The leader cannot change, because {reason}: t-0."]
 
 
-def test_a_demotion_lasts_until_its_rollback_or_until_the_broker_leads_again():
-    former = (TargetReplicas(*T0, (1, 2)), TargetReplicas(*T1, (1, 2)))
+def test_ending_a_demotion_restores_the_position_among_the_present_replicas():
+    former = (TargetReplicas(*T0, (1, 2)), TargetReplicas(*T1, (2, 1, 0)))
     entry = RecordedReassignment("first", "cluster", "", (), former, demoted=(1,))
-    rollback = RecordedReassignment("second", "cluster", "", (), (), "rollback", undoes="first")
-    assert lasting_demotions([entry], [], text("0:21 1:12")) == {1: "first"}
-    assert lasting_demotions([entry], [rollback], text("0:21 1:12")) == {}
-    assert lasting_demotions([entry], [], text("0:12 1:12")) == {}
+    assert restore_orders(text("0:01 1:201"), {1: [entry]}) == {T0: (1, 0), T1: (2, 1, 0)}
+
+
+def test_ending_a_demotion_leaves_other_demoted_brokers_last():
+    entry = RecordedReassignment("first", "cluster", "", (), (TargetReplicas(*T0, (2, 1)),), demoted=(1,))
+    assert restore_orders(text("0:21").with_policy(demoted=frozenset({2})), {1: [entry]}) == {T0: (1, 2)}
+
+
+def test_a_demotion_of_another_machine_cannot_be_ended():
+    with pytest.raises(Failure, match="Broker 1 was not demoted from this machine"):
+        restore_orders(text("0:21"), {1: []})

@@ -16,7 +16,7 @@ def record(meter, second, leader, follower):
 
 
 def copied_for(seconds, *, written, copied):
-    meter = ProgressMeter({A: 100 * MB})
+    meter = ProgressMeter([COPY._replace(size=100 * MB)])
     for second in range(seconds + 1):
         record(meter, second, 100 * MB + second * written, second * copied)
     return meter
@@ -26,6 +26,20 @@ def test_the_time_left_includes_what_is_written_meanwhile():
     meter = copied_for(10, written=2 * MB, copied=6 * MB)
     assert meter.progress(6 * MB) == PlanProgress(0, 1, 60 * MB, 120 * MB, 6 * MB, 15)
     assert meter.copies == [COPY._replace(size=120 * MB, write_rate=2 * MB)]
+
+
+def test_the_broker_with_the_most_left_to_copy_decides_the_time():
+    slow = COPY._replace(size=100 * MB)
+    fast = Copy(B, 3, frozenset({4}), size=90 * MB)
+    meter = ProgressMeter([slow, fast])
+    for second in range(11):
+        sizes = {(*A, 1): 100 * MB, (*A, 2): second * MB, (*B, 3): 90 * MB, (*B, 4): 8 * second * MB}
+        meter.record([slow, fast], [], ReplicaSizes(1000 * second, sizes))
+    assert meter.progress(None)[4:6] == (9 * MB, 90)
+
+
+def test_the_throttle_gives_the_time_until_the_speed_is_measured():
+    assert copied_for(0, written=0, copied=0).progress(2 * MB).seconds == 50
 
 
 def test_a_replica_that_has_copied_the_first_size_is_not_complete():
@@ -46,14 +60,14 @@ def test_a_pause_in_copying_is_not_falling_behind():
 
 
 def test_retention_does_not_lower_the_write_rate():
-    meter = ProgressMeter({A: 100})
-    for second, size in ((0, 100), (5, 150), (10, 20), (15, 70)):
+    meter = ProgressMeter([COPY._replace(size=100)])
+    for second, size in ((0, 100), (5, 150), (10, 20), (15, 70), (20, 120)):
         record(meter, second, size, 0)
     assert meter.copies[0].write_rate == 10
 
 
 def test_waiting_partitions_lack_everything_and_done_ones_nothing():
-    meter = ProgressMeter({A: 100, B: 50})
+    meter = ProgressMeter([COPY._replace(size=100), COPY._replace(key=B, size=50)])
     record(meter, 0, 120, 30)
     assert meter.progress(None) == PlanProgress(0, 2, 30, 170, None, None)
     meter.record([], [A], ReplicaSizes(1000, {}))
@@ -61,7 +75,7 @@ def test_waiting_partitions_lack_everything_and_done_ones_nothing():
 
 
 def test_a_partition_whose_leader_is_silent_keeps_its_figures():
-    meter = ProgressMeter({A: 100})
+    meter = ProgressMeter([COPY._replace(size=100)])
     record(meter, 0, 120, 30)
     meter.record([COPY], [], ReplicaSizes(1000, {(*A, 2): 30}))
     assert meter.progress(None)[2:4] == (30, 120)
@@ -77,7 +91,8 @@ def test_a_new_replica_on_a_broker_that_stops_answering_keeps_what_it_has_copied
 
 def test_a_copy_to_another_log_directory_is_complete_when_it_has_replaced_its_replica():
     key, replica = TopicPartition("orders", 0), ("orders", 0, 2)
-    meter, copy = ProgressMeter({key: 1000}), Copy(key, 1, frozenset(), relocating=frozenset({2}))
+    copy = Copy(key, 1, frozenset(), size=1000, relocating=frozenset({2}))
+    meter = ProgressMeter([copy])
     copied = []
     for second, futures in enumerate([{}, {replica: 400}, {}]):
         meter.record([copy], (), ReplicaSizes(1000 * second, {(*key, 1): 1000, replica: 1000}, futures))

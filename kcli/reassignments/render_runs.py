@@ -6,7 +6,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.errors import few_of
 from kcli.reassignments.model import ReplicaMove
-from kcli.reassignments.plan.reconcile import Wait
+from kcli.reassignments.plan.waits import Wait
 from kcli.reassignments.render_preview import amount_to_copy
 from kcli.text.tables import table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
@@ -107,6 +107,10 @@ def falling_behind(keys: Sequence[TopicPartition]) -> str:
     return f"the new replicas of {names(keys)} are falling behind: data is produced faster than it is copied."
 
 
+def stalled(partitions: Sequence[TopicPartition], window_ms: int) -> str:
+    return f"the new replicas of {names(partitions)} have copied nothing for {format_duration(window_ms // 1000)}."
+
+
 def auto_throttle_begins(rate: int) -> str:
     return f"The initial throttle is {format_size(rate)}/s."
 
@@ -120,13 +124,34 @@ def throttle_adopted(rate: int | None, *, was_auto: bool) -> str:
     return f"The throttle was {change} by another command{(', and is no longer adjusted' if was_auto else '')}."
 
 
-def stopped_for_others(under_replicated: Sequence[TopicPartition], dead: Sequence[int]) -> str:
-    """Why the run stops. `dead` are the brokers that have died since it began."""
+def throttle_restored(rate: int, command: str) -> str:
+    return f"The throttle was cleared or raised, so it was set to {format_size(rate)}/s again. To change it: {command}"
+
+
+def lower_throttles(rates: Mapping[int, int], command: str) -> str:
+    brokers = f"broker{'s' if len(rates) > 1 else ''} {few_of(sorted(rates))}"
+    return f"A lower throttle of {format_size(min(rates.values()))}/s stays on {brokers}. To raise it: {command}"
+
+
+def unhealthy(under_replicated: Sequence[TopicPartition], dead: Sequence[int], *, is_stopping: bool) -> str:
+    """Why the run pauses or stops. `dead` are the brokers that have died since it began."""
     cause = ""
     if dead:
         brokers = f"broker {dead[0]} is" if len(dead) == 1 else f"brokers {', '.join(map(str, dead))} are"
         cause = f"{brokers} no longer alive; "
-    return f"Stopped: {cause}under-replicated outside the plan: {names(under_replicated)}."
+    effect = "Stopped" if is_stopping else "Starting no more reassignments for now"
+    return f"{effect}: {cause}under-replicated outside the plan: {names(under_replicated)}."
+
+
+def newly_demoted(brokers: Sequence[int]) -> str:
+    return f"Broker {few_of(brokers)} has been demoted, so this run makes it the last replica instead of a leader."
+
+
+def below_min_isr(partitions: Sequence[TopicPartition]) -> str:
+    return (
+        f"cancelling discards new replicas that are in sync. {names(partitions)} would have fewer than "
+        "min.insync.replicas, and reject writes with acks=all."
+    )
 
 
 def waiting(wait: Wait, keys: Sequence[TopicPartition]) -> str:
@@ -147,9 +172,8 @@ def unmeasured(brokers: Sequence[int]) -> str:
     return f"Warning: the cluster does not report the free space of broker {few_of(brokers)}, so it is not checked."
 
 
-def halted(moving: Sequence[TopicPartition], *, is_interrupt: bool, throttled: bool) -> str:
-    """What a run leaves that has not reached its end."""
-    start = "Interrupted. " if is_interrupt else ""
+def halted(moving: Sequence[TopicPartition], *, start: str, throttled: bool) -> str:
+    """What a run leaves that has not reached its end, after the words `start`."""
     if not moving:
         return f"{start}No reassignment from this plan is in progress."
     return f"{start}Still moving{', with the throttle' if throttled else ''}: {names(moving)}."
@@ -177,7 +201,7 @@ def failures(reasons: Mapping[TopicPartition, str]) -> tuple[str, ...]:
 
 def done(partitions: int, elected: int, *, throttles_cleared: bool) -> str:
     verb, pronoun = ("is", "it") if partitions == 1 else ("are", "them")
-    lines = [f"{count_of(partitions, 'partition')} {verb} where the plan wants {pronoun}."]
+    lines = [f"{count_of(partitions, 'partition')} {verb} where the plan wants {pronoun}."] if partitions else []
     if elected:
         lines.append(f"The preferred replica leads {count_of(elected, 'more partition')}.")
     if throttles_cleared:

@@ -1,0 +1,53 @@
+"""The progress of reassignments in progress, whoever has started them, for `list` and `verify`."""
+
+from collections.abc import Collection, Sequence
+
+from kcli.client.admin import Admin
+from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.model.moves import PlanProgress
+from kcli.errors import Failure
+from kcli.reassignments import queries, throttles
+from kcli.reassignments.plan import throttle_claims
+from kcli.reassignments.plan.copies import Copy
+from kcli.reassignments.plan.partition_status import leaders_by_partition
+from kcli.reassignments.plan.progress import ProgressMeter, sizes_at
+
+
+class MovesProgress:
+    """Measures the moves that each call names. A move that an earlier call has named and a later one has not is done.
+
+    partitions  those of a plan, which count as done unless they move
+    """
+
+    def __init__(self, admin: Admin, partitions: Collection[TopicPartition] = ()) -> None:
+        self._admin = admin
+        self._partitions = {*partitions}
+        self._meter = ProgressMeter(())
+        self.problem: str | None = None
+
+    def measure(self, moves: Sequence[Reassignment], now_ms: int) -> PlanProgress | None:
+        """None if the sizes are unknown, and `problem` says why. Listing moves takes fewer permissions than this."""
+        try:
+            with self._admin.within(queries.QUERY_TIMEOUT_MS):
+                return self._measure(moves, now_ms)
+        except Failure as failure:
+            self.problem = failure.message
+            return None
+
+    def _measure(self, moves: Sequence[Reassignment], now_ms: int) -> PlanProgress | None:
+        admin = self._admin
+        topics = sorted({move.topic for move in moves})
+        leaders = leaders_by_partition(admin.describe_topics(topics))
+        copies = [Copy(move.key, leaders.get(move.key), frozenset(move.adding)) for move in moves]
+        moving = {move.key for move in moves}
+        alive = {broker.id for broker in admin.describe_cluster().brokers}
+        brokers = alive.intersection(broker for move in moves for broker in move.replicas)
+        sizes = sizes_at({broker: admin.describe_log_dirs(broker, partitions=moving) for broker in brokers}, now_ms)
+        self._partitions |= moving
+        self._meter.record(copies, self._partitions - moving, sizes)
+        if not self._meter.copies:
+            self.problem = "No leader reports the size of a moving partition."
+            return None
+        configs, _ = throttles.read_throttles(admin, brokers, topics)
+        rate = throttle_claims.lowest_rate(throttle_claims.claims_of_listed_moves(moves, configs))
+        return self._meter.progress(rate)._replace(of_partitions=len(self._partitions))

@@ -1,0 +1,108 @@
+"""What the user is told before a run: its moves, its warnings, and the confirmation prompt."""
+
+from kcli.client.admin import Admin
+from kcli.command_line import prompts
+from kcli.command_line.confirmation import Subject, ask
+from kcli.errors import Setup
+from kcli.printing import print_message
+from kcli.reassignments import cordons, render, render_runs, throttles
+from kcli.reassignments.model import MAX_DISK, ReplicaMove
+from kcli.reassignments.plan import first_look, throttle_claims
+from kcli.reassignments.plan.cancellations import below_min_isr_if_cancelled
+from kcli.reassignments.plan.copies import duration_notice, throttle_warnings
+from kcli.reassignments.plan.next_batch import NEVER
+from kcli.reassignments.plan.preview import too_few_replicas
+from kcli.reassignments.preparation import PreparedRun
+
+
+def planned_changes(admin: Admin, run: PreparedRun) -> list[str]:
+    """What is left to do of the plan, for a dry run. Its warnings are printed."""
+    _warn_of_lost_replicas(run)
+    _show_duration(run)
+    for line in render_runs.skipped_partitions(run.preview.skipped):
+        print_message(line)
+    restored = cordons.restorations(admin, run.task.former_cordons)
+    moving = {copy.key for copy in run.preview.moving}
+    targets = [target for target in run.state.targets if target.key in run.copies and target.key not in moving]
+    replicas = {target.key: run.first.replicas(target.key) for target in targets}
+    return [
+        *(f"restore the former cordons of {change.name}" for change in restored),
+        *(f"cordon {change.name}" for change in cordons.additions(admin, run.plan.cordons)),
+        *(f"cancel the move of {partition}" for partition in sorted(run.goal.to_cancel)),
+        *(f"wait for {partition}, which is moving" for partition in sorted(moving)),
+        *render.planned_moves(targets, replicas),
+        *render.planned_releases(throttle_claims.places(run.state.throttle.claims)),
+    ]
+
+
+def ask_user(admin: Admin, run: PreparedRun) -> None:
+    """Show what will move, unless a planner has done that, and ask the user. Raises Setup: the user does not agree."""
+    if not run.has_moves:
+        return
+    title = run.task.title
+    if title is not None:
+        _show_moves(run, title)
+        _warn_of_lost_replicas(run)
+    if run.options.fixed_rate is not None:
+        for warning in throttle_warnings(run.copies.values(), run.options.fixed_rate):
+            print_message(f"Warning: {warning}")
+    if title is None:
+        return
+    _show_duration(run)
+    subject = Subject(admin, {topic for topic, _ in run.first.partitions})
+    if not run.task.yes and prompts.can_prompt() and not ask("Apply this plan?", subject=subject):
+        raise Setup("Nothing was changed.")
+
+
+def describe_start(admin: Admin, run: PreparedRun) -> None:
+    """Say what the run finds in the cluster."""
+    preview = run.preview
+    cluster = run.first
+    if run.state.health.ignored and run.options.pace.abort_on != NEVER and run.has_moves:
+        names = render_runs.names(sorted(run.state.health.ignored))
+        print_message(f"Already under-replicated, and not in the plan: {names}.")
+    for line in render_runs.resumed(len(preview.done), [copy.key for copy in preview.moving]):
+        print_message(line)
+    # The cancellations of an unfinished run change the order of replicas, too.
+    is_first_attempt = not run.is_resumed and (run.task.undone is None or run.task.undone.outcome == "done")
+    if is_first_attempt and (changed := first_look.overwritten_changes(run.plan, run.goal, cluster)):
+        print_message(f"Somebody else has changed {render_runs.names(changed)}; the plan overrides that change.")
+    if not (cluster.moves or preview.moving or run.state.throttle.claims):
+        throttles.warn_of_throttles(admin)
+    is_limit_given = run.options.max_disk != MAX_DISK
+    if unmeasured := first_look.unmeasured_brokers(run.copies.values(), cluster, is_limit_given=is_limit_given):
+        print_message(render_runs.unmeasured(unmeasured))
+
+
+def _show_moves(run: PreparedRun, title: str) -> None:
+    moves = [
+        ReplicaMove(
+            target.key,
+            before=run.first.replicas(target.key),
+            after=target.replicas,
+            size=run.state.sizes.get(target.key),
+            log_dirs={broker: target.directories[broker] for broker in run.copies[target.key].relocating},
+        )
+        for target in run.state.targets
+        if target.key in run.copies
+    ]
+    broker = run.cluster.brokers[0]
+    where = f"on the cluster {run.cluster.id or 'without an id'} ({broker.host}:{broker.port})"
+    print_message(render_runs.moves(f"{title} {where}", moves))
+
+
+def _warn_of_lost_replicas(run: PreparedRun) -> None:
+    """Warn if a lower replication factor or a cancellation leaves too few replicas for min.insync.replicas."""
+    targets = {target.key: target.replicas for target in run.state.targets if target.key in run.copies}
+    replicas = {partition: run.first.replicas(partition) for partition in targets}
+    for warning in too_few_replicas(replicas, targets, run.goal.min_isr):
+        print_message(f"Warning: {warning}")
+    cancelled = [run.first.moves[partition] for partition in sorted(run.goal.to_cancel.keys() & run.first.moves.keys())]
+    if endangered := below_min_isr_if_cancelled(cancelled, run.first.partitions, run.goal.min_isr):
+        print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
+
+
+def _show_duration(run: PreparedRun) -> None:
+    rate = run.options.fixed_rate
+    if rate and (notice := duration_notice(run.copies.values(), rate, run.options.pace.moves_per_broker)):
+        print_message(notice)

@@ -1,0 +1,63 @@
+"""Which brokers the journal knows to be demoted or drained."""
+
+from collections.abc import Iterable
+
+from kcli.client.model.moves import ALL_LOG_DIRS, RecordedReassignment
+from kcli.reassignments.model import ReplicaLayout
+
+# For each broker, the entries that have demoted or drained it and were neither rolled back nor ended, the newest last.
+EntriesByBroker = dict[int, list[RecordedReassignment]]
+
+
+def demotion_entries(entries: Iterable[RecordedReassignment]) -> EntriesByBroker:
+    return _by_broker((broker, entry) for entry in entries for broker in entry.demoted)
+
+
+def drain_entries(entries: Iterable[RecordedReassignment]) -> EntriesByBroker:
+    return _by_broker((broker, entry) for entry in entries for broker in entry.cordons)
+
+
+def _by_broker(pairs: Iterable[tuple[int, RecordedReassignment]]) -> EntriesByBroker:
+    by_broker = EntriesByBroker()
+    for broker, entry in pairs:
+        if broker not in entry.ended:
+            by_broker.setdefault(broker, []).append(entry)
+    return by_broker
+
+
+def demoted_brokers(demotions: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
+    return frozenset(
+        broker
+        for broker, entries in demotions.items()
+        if any(not _leads_again(broker, entry, layout) for entry in entries)
+    )
+
+
+def _leads_again(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
+    """Whether a broker has most of its partitions back: somebody has ended the demotion without this journal."""
+    given_up = [row.key for row in entry.former if row.replicas[:1] == (broker,) and row.key in layout.partitions]
+    return 2 * sum(layout.partitions[partition][:1] == (broker,) for partition in given_up) > len(given_up)
+
+
+def drained_brokers(drains: EntriesByBroker, layout: ReplicaLayout) -> frozenset[int]:
+    """The live brokers that were drained without a cordon. If a drain has set a cordon, that lasts in its place."""
+    return frozenset(
+        broker
+        for broker, entries in drains.items()
+        if broker in layout.brokers.keys() - layout.cordoned
+        and all(broker not in entry.former_cordons for entry in entries)
+        and any(ALL_LOG_DIRS in entry.cordons[broker] and not _is_refilled(broker, entry, layout) for entry in entries)
+    )
+
+
+def _is_refilled(broker: int, entry: RecordedReassignment, layout: ReplicaLayout) -> bool:
+    """Whether a broker has most of its replicas back: somebody has ended the drain without this journal.
+
+    New topics do not count, since Kafka places them on every broker that has no cordon.
+    """
+    is_from_older_release = entry.topic_ids is None  # these entries have no outcome
+    if entry.outcome != "done" and not is_from_older_release:
+        return False
+    topics = {row.topic for row in entry.former}
+    present = sum(broker in replicas and key.topic in topics for key, replicas in layout.partitions.items())
+    return 2 * present > sum(broker in row.replicas for row in entry.former)

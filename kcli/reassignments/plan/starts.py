@@ -1,0 +1,125 @@
+"""Which pending moves begin in a round: those whose brokers are up, whose disks have room, and that fit the pace."""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple
+
+from kcli.client.model import TopicPartition
+from kcli.client.model.moves import TargetReplicas
+from kcli.reassignments.plan import disk_order
+from kcli.reassignments.plan.controller_rules import find_obstacle
+from kcli.reassignments.plan.copies import Copy
+from kcli.reassignments.plan.disk_order import DiskUse
+from kcli.reassignments.plan.next_batch import next_batch
+from kcli.reassignments.plan.round_view import RoundView
+from kcli.reassignments.plan.run_state import Start
+from kcli.reassignments.plan.waits import Wait, Waits
+
+
+class Starts(NamedTuple):
+    """The moves that begin now.
+
+    failed     the pending moves that will never begin, and why
+    new_order  the order in which the other pending moves fit on their disks, if the present order does not
+    """
+
+    moves: tuple[Start, ...] = ()
+    failed: Mapping[TopicPartition, str] = {}
+    new_order: Sequence[TargetReplicas] = ()
+
+
+def wait_for_recovery(pending: Collection[TargetReplicas], view: RoundView, waits: Waits) -> Starts:
+    """Begin nothing while partitions outside the plan are under-replicated."""
+    wait = Wait("the under-replicated partitions outside the plan", view.goal.pace.broker_timeout_ms)
+    for target in pending:
+        waits.add(target.key, wait)
+    return Starts(failed={target.key: wait.timeout_message for target in pending if target.key in waits.expired})
+
+
+def decide_starts(
+    pending: Sequence[TargetReplicas], moving: Collection[Copy], view: RoundView, waits: Waits, *, is_settled: bool
+) -> Starts:
+    """`is_settled` is False while the result of a cancellation or of a contradiction may still make room."""
+    goal = view.goal
+    failed = {target.key: reason for target in pending if (reason := _rejection(target, view))}
+    pending = [target for target in pending if target.key not in failed]
+    copies = {target.key: view.copy(target) for target in pending}
+    blocked = {target.key: wait for target in pending if (wait := _broker_wait(target, copies[target.key], view))}
+    uses = _disk_uses(pending, copies, view)
+    fitting = disk_order.startable_moves(uses, view.in_flight.spaces_for_new_moves, goal.max_disk)
+    startable = [target for target in fitting if target.key not in blocked]
+    is_idle = is_settled and not (moving or startable)
+    for partition, wait in blocked.items():
+        if is_idle and wait.broker not in goal.alive_at_start:
+            failed[partition] = f"The reassignment needs {wait.subject}."
+            continue
+        waits.add(partition, wait)
+        if partition in waits.expired:
+            failed[partition] = wait.timeout_message
+    if is_idle:
+        without_room = _wait_for_room([use for use in uses if use.target.key not in blocked], view, waits)
+        return without_room._replace(failed={**failed, **without_room.failed})
+    targets = {target.key: target for target in sorted(startable, key=lambda target: _spare_replicas(target, view))}
+    batch = next_batch((copies[partition] for partition in targets), moving, goal.pace, view.state.throttle.rate)
+    return Starts(tuple(_start(targets[copy.key], copy, view) for copy in batch), failed)
+
+
+def _rejection(target: TargetReplicas, view: RoundView) -> str | None:
+    replicas = view.cluster.replicas(target.key)
+    obstacle = (
+        None if replicas == target.replicas else find_obstacle(view.cluster.controller, replicas, target.replicas)
+    )
+    if obstacle and obstacle.state != "not alive":
+        return f"The controller would reject the reassignment: {obstacle}."
+    return None
+
+
+def _broker_wait(target: TargetReplicas, copy: Copy, view: RoundView) -> Wait | None:
+    # Without its response, neither a broker's room nor its throttle is known.
+    involved = (copy.receivers | {copy.leader}) if copy.receivers else frozenset()
+    silent = [broker for broker in view.cluster.silent if broker in involved]
+    return view.broker_wait([*view.missing_brokers(target), *silent])
+
+
+def _disk_uses(
+    pending: Sequence[TargetReplicas], copies: Mapping[TopicPartition, Copy], view: RoundView
+) -> list[DiskUse]:
+    goal = view.goal
+    rate = view.state.throttle.rate
+    sizes = {partition: copy.size_at_end(rate, goal.pace.moves_per_broker) for partition, copy in copies.items()}
+    replicas = {target.key: view.cluster.replicas(target.key) for target in pending}
+    log_dirs = view.cluster.log_dirs
+    spaces = view.in_flight.spaces_for_new_moves
+    targets = disk_order.choose_directories(pending, replicas, sizes, log_dirs, spaces, goal.max_disk)
+    return disk_order.disk_uses(targets, replicas, sizes, log_dirs)
+
+
+def _wait_for_room(uses: Sequence[DiskUse], view: RoundView, waits: Waits) -> Starts:
+    """Wait while brokers delete the replicas that have left. At the timeout, continue with the moves that fit."""
+    if not uses:
+        return Starts()
+    max_disk = view.goal.max_disk
+    order = disk_order.safe_order(uses, view.in_flight.spaces_for_new_moves, max_disk)
+    if order.blocked:
+        broker, path = next(iter(order.blocked.values())).directory
+        wait = Wait(f"space in {path} on broker {broker}", view.goal.pace.broker_timeout_ms)
+        for partition in order.blocked:
+            waits.add(partition, wait)
+        if waits.expired.keys().isdisjoint(order.blocked):
+            return Starts()
+    failed = {
+        partition: f"Not enough disk space: {disk.describe(max_disk)}." for partition, disk in order.blocked.items()
+    }
+    return Starts(failed=failed, new_order=order.targets)
+
+
+def _spare_replicas(target: TargetReplicas, view: RoundView) -> int:
+    """A sort key: first the partitions below min.insync.replicas, then the partitions at that minimum."""
+    if target.topic not in view.goal.min_isr:
+        return 1
+    return min(1, len(view.cluster.partitions[target.key].isr) - view.goal.min_isr[target.topic])
+
+
+def _start(target: TargetReplicas, copy: Copy, view: RoundView) -> Start:
+    replicas = None if view.cluster.replicas(target.key) == target.replicas else target.replicas
+    directories = {broker: path for broker, path in target.directories.items() if broker in copy.receivers}
+    return Start(copy, replicas, directories)
