@@ -5,7 +5,7 @@ The nodes exit with the process that started them, even if that process is kille
 In pytest, the fixture `kcli_cluster` creates them (see `kcli.pytest_plugin`). Elsewhere, use the context manager:
 
     with Cluster(folder, brokers=3) as cluster:
-        producer = Producer({"bootstrap.servers": cluster.bootstrap})
+        cluster.producer().send("orders", b"book").get()
         cluster.kill(0)
         cluster.restart(0)
         cluster.wait_until_consumed("billing")
@@ -16,7 +16,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING, Self, Unpack
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from kcli.client.connection import properties
 from kcli.cluster import (
@@ -34,6 +34,7 @@ from kcli.cluster.api_versions import offer_release, parse_release
 from kcli.cluster.calls_from_tests import checked_timeout, fails_at_caller
 from kcli.cluster.fault_text import untrue_error_notice
 from kcli.cluster.faults import Fault, FaultOptions, Selection
+from kcli.cluster.kafka_python_clients import KafkaPythonClients
 from kcli.cluster.local_cluster import CERTIFICATE, LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
@@ -44,6 +45,8 @@ from kcli.groups import waiting
 from kcli.printing import print_message
 
 if TYPE_CHECKING:
+    from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer
+
     from kcli.manifests.initial_manifest import InitialManifest
 
 Paths = Path | str | Sequence[Path | str]
@@ -109,6 +112,7 @@ class Cluster:
         self.addresses = {node.id: node_settings.bootstrap_servers([node]) for node in nodes if node.port is not None}
         self.schema_registry_urls = node_settings.registry_urls(nodes)
         self._is_secure = secure
+        self._clients = KafkaPythonClients()
 
     @property
     def schema_registry_url(self) -> str:
@@ -143,6 +147,33 @@ class Cluster:
         if user not in (users := self._cluster.users()):
             raise Failure(f"The cluster has no stored password for '{user}', only for {' and '.join(users)}.")
         return Path(self._cluster.client_properties(user))
+
+    @fails_at_caller
+    def producer(
+        self, *, user: str = security_settings.ADMIN, password: str | None = None, **options: Any
+    ) -> "KafkaProducer":
+        """Return a producer of kafka-python, which `close` and `reset` close. `options` are its keyword arguments.
+
+        `user` and `password` are those of `client_config`.
+        """
+        return self._clients.producer(self.client_config(user, password), options)
+
+    @fails_at_caller
+    def consumer(
+        self, *topics: Topics, user: str = security_settings.ADMIN, password: str | None = None, **options: Any
+    ) -> "KafkaConsumer":
+        """Like `producer`, but return a consumer that subscribes to these topics.
+
+        By default, it starts at the earliest offset, and its iteration ends after 30 seconds without a record.
+        """
+        return self._clients.consumer(_names(topics), self.client_config(user, password), options)
+
+    @fails_at_caller
+    def admin(
+        self, *, user: str = security_settings.ADMIN, password: str | None = None, **options: Any
+    ) -> "KafkaAdminClient":
+        """Like `producer`, but return an admin client."""
+        return self._clients.admin(self.client_config(user, password), options)
 
     def __enter__(self) -> Self:
         return self
@@ -267,9 +298,11 @@ class Cluster:
     def reset(self, *, timeout: float = TIMEOUT_S) -> None:
         """Return the cluster to its initial state. This keeps the addresses, and is much faster than a new cluster.
 
-        It clears all faults, deletes everything that clients have created, and applies the manifest again.
+        It closes the clients of `producer`, `consumer` and `admin`, clears all faults, deletes everything that clients
+        have created, and applies the manifest again.
         """
-        resetting.reset_cluster(self._cluster, checked_timeout(timeout))
+        with self._clients.closing():
+            resetting.reset_cluster(self._cluster, checked_timeout(timeout))
         if self._manifest:
             self._manifest.fill(self._cluster)
 
@@ -282,8 +315,9 @@ class Cluster:
         return Path(self._folders([node])[0].log).read_text(errors="replace")
 
     def close(self) -> None:
-        """Kill all nodes, and keep their files."""
-        local.kill_nodes(list(self._nodes.values()))
+        """Close the clients of `producer`, `consumer` and `admin`, and kill all nodes. Their files are kept."""
+        with self._clients.closing():
+            local.kill_nodes(list(self._nodes.values()))
 
     def _folders(self, nodes: Sequence[int]) -> list[NodeFolder]:
         for node in nodes:

@@ -35,11 +35,20 @@ test "$(kcli console-consumer --topic orders --from-beginning --until latest | w
 kcli console-consumer --topic orders --from-beginning --max-messages 10 --group readers --output json
 kcli consumer-groups --describe --group readers --output yaml
 kcli producer-perf-test --topic orders --num-records 10000 --output json
+kcli producer-perf-test --topic python --num-records 100 --client kafka-python
+kcli consumer-perf-test --topic python --num-records 100 --client kafka-python --group python
 echo 'syntax = "proto3"; import "google/type/date.proto"; message Day { google.type.Date date = 1; }' > day.proto
 echo '{"date": {"year": 2026}}' | kcli console-producer --topic orders --value-schema day.proto
 kcli monitor --once
 secured=$(kcli cluster up --dir secured --port 0 --secure --output json | address)
 kcli topics --list --bootstrap-server "$secured" --command-config secured/admin.properties
+python -c '
+from kcli.testing import Cluster
+with Cluster("tested", secure=True) as cluster:
+    cluster.producer().send("orders", b"book").get(30)
+    assert next(cluster.consumer("orders")).value == b"book"
+    assert "orders" in cluster.admin().list_topics()
+'
 """
 pytestmark = pytest.mark.timeout(2 * SECONDS + 60)
 

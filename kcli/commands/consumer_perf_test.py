@@ -5,7 +5,8 @@ ends with exit code 1, unless --duration has ended it.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import NamedTuple
 
 import click
@@ -22,6 +23,7 @@ from kcli.command_line import options, suggestions
 from kcli.command_line.options import INT, Given
 from kcli.errors import Failure, Setup, Usage
 from kcli.perf import consumer_run, json_results, perf_consumers, progress, render
+from kcli.perf.client_option import KAFKA_PYTHON, client_option
 from kcli.perf.java_dates import format_local_time
 from kcli.perf.kafka_metrics import consumer_metrics
 from kcli.perf.limits import Limits, with_checks
@@ -35,6 +37,7 @@ OVERRIDDEN = {"group.id": "--group", "auto.offset.reset": "--from-latest"}  # Ka
 EXAMPLES = """
     kcli consumer-perf-test --topic first --num-records 5000000
     kcli consumer-perf-test --topic first --num-records 5000000 --show-detailed-stats --reporting-interval 1000
+    kcli consumer-perf-test --topic first --num-records 100000 --client kafka-python
     kcli consumer-perf-test --include 'orders-.*' --num-records 100000 --timeout 3000
     kcli consumer-perf-test --topic first --from-latest --duration 60s --min-rate 19000
     kcli consumer-perf-test --topic first --num-records 5000000 --output json > run.json
@@ -54,6 +57,7 @@ class ConsumerPerfRequest(NamedTuple):
     group: str | None
     from_latest: bool
     count_only: bool
+    client: str
     shared: ConsumerOptions
 
 
@@ -88,6 +92,7 @@ def check_options(given: Given) -> None:
     is_flag=True,
     help="Count the fetched records without decoding them, to measure the broker rather than the client.",
 )
+@client_option
 @perf_consumers.client
 @perf_consumers.reporting_options(METRICS, "Print a row for each interval instead of one at the end.")
 @options.output
@@ -99,12 +104,14 @@ def command(request: ConsumerPerfRequest) -> Report:
     connection = _connection(request)
     settings = FetchSettings.of(connection.settings)
     task = _task(request, records, connection.settings)
+    measure = _measurement(request, task, connection, settings)
     if task.group is not None:
         guard.approve_change(connection)
     # A wrong pattern is reported before the run.
     format_local_time(wall_clock_ms(), request.shared.date_format)
     options.warn_of_ignored_settings("consumer", producer_only_settings(connection.settings))
-    unused = sorted(GROUP_MEMBER_SETTINGS & connection.settings.keys()) if task.group is None else []
+    group_configs = GROUP_MEMBER_SETTINGS - ({"max.poll.records"} if request.client == KAFKA_PYTHON else set())
+    unused = sorted(group_configs & connection.settings.keys()) if task.group is None else []
     if unused:
         print_message(f"Ignored without --group: {', '.join(unused)}")
     text = options.output_format() == "text"
@@ -119,16 +126,12 @@ def command(request: ConsumerPerfRequest) -> Report:
             print_result(f"{now}, {render.consumed_since(size, count, window, joined_ms)}")
 
     with stop_on_signals():
-        run = consumer_run.ConsumerRun(
-            task,
-            connection,
-            settings,
+        result = measure(
             on_window=print_interval,
             notice=bar.warn,
             on_progress=bar.update,
             metered=request.shared.print_metrics,
         )
-        result = run.run()
     bar.clear()
     return _report(result, request, connection)
 
@@ -145,6 +148,21 @@ def _check_values(request: ConsumerPerfRequest, records: int) -> None:
     if request.topic and "," in request.topic:
         several = request.topic.replace(",", "|")
         raise Setup(f"Invalid topics: [{request.topic}]", f"--topic takes one. For several: --include '{several}'.")
+
+
+def _measurement(
+    request: ConsumerPerfRequest, task: consumer_run.ConsumerTask, connection: Connection, settings: FetchSettings
+) -> Callable[..., consumer_run.ConsumerResult]:
+    """The function that runs the task with the chosen client. Raises Failure for an option that the client lacks."""
+    if request.client != KAFKA_PYTHON:
+        return lambda **reporting: consumer_run.ConsumerRun(task, connection, settings, **reporting).run()
+    if request.count_only:
+        raise Usage("--client kafka-python does not support --count-only: it decodes every record.")
+    # Importing kafka-python takes longer than a short run.
+    from kcli.perf.kafka_python.configs import consumer_arguments
+    from kcli.perf.kafka_python.consumer_run import run_consumer
+
+    return partial(run_consumer, task, connection, consumer_arguments(connection, request.group))
 
 
 def _task(request: ConsumerPerfRequest, records: int, settings: Mapping[str, str]) -> consumer_run.ConsumerTask:
@@ -200,9 +218,9 @@ def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, conn
     client = connection.settings
     protocol = None if request.group is None else client.get("group.protocol", CLASSIC).lower()
     times = run.elapsed_ms, run.started_ms
-    measured = (
-        consumer_metrics(run.measurements, client, *times, protocol=protocol) if request.shared.print_metrics else {}
-    )
+    measured: Mapping[str, float | str] = {}
+    if request.shared.print_metrics:
+        measured = run.client_metrics or consumer_metrics(run.measurements, client, *times, protocol=protocol)
     text += render.metrics(measured)
     options_used = {
         "topic": request.topic,
@@ -210,6 +228,7 @@ def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, conn
         **perf_consumers.run_data(request.shared),
         "from_latest": request.from_latest,
         "count_only": request.count_only,
+        "client": request.client,
     }
     data = json_results.consumer_result(run, options_used, connection.settings) | json_results.metrics(measured)
     failures = (suggestions.failure_text(run.stopped),) if isinstance(run.stopped, Failure) else ()

@@ -1,12 +1,14 @@
 """kcli producer-perf-test: measure how fast records are written (bin/kafka-producer-perf-test.sh).
 
 Beyond Kafka's tool: defaults for topic, record size and throughput; several topics; keys, headers and varying sizes;
-several processes; --output json. It exits with 1 if records could not be sent, and with 2 if it misses a limit.
+several processes; --client; --output json. It exits with 1 if records could not be sent, and with 2 if it misses a
+limit.
 """
 
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from math import isinf
 from typing import NamedTuple
 from uuid import uuid4
@@ -31,6 +33,7 @@ from kcli.perf import (
     record_options,
     render,
 )
+from kcli.perf.client_option import KAFKA_PYTHON, client_option
 from kcli.perf.disk_use import Room, Writing
 from kcli.perf.kafka_metrics import producer_metrics
 from kcli.perf.limits import ENDLESS, CheckedLimit, Limits, with_checks
@@ -51,6 +54,7 @@ EXAMPLES = """
     kcli producer-perf-test --num-records 5000000
     kcli producer-perf-test --topic first --record-size 100 --num-records 5000000 --command-property acks=1 linger.ms=10
     kcli producer-perf-test --topic first --num-records 100000 --throughput 20000 --warmup-records 20000
+    kcli producer-perf-test --topic first --num-records 100000 --client kafka-python
     kcli producer-perf-test --duration 60s --throughput 20000 --max-p99 50ms --min-rate 19000
     kcli producer-perf-test --topic first --num-records 5000000 --producers 4 --output json > run.json
     kcli producer-perf-test --topic first --num-records 1000 --payload-file payloads.txt --keys 100
@@ -71,6 +75,7 @@ KCLI_OPTIONS = {
     "headers",
     "header_size",
     "producers",
+    "client",
     "output",
     "debug",
     "explain",
@@ -96,6 +101,7 @@ class ProducerPerfRequest(NamedTuple):
     headers: int
     header_size: int
     producers: int
+    client: str
     command_property: tuple[str, ...]
     command_config: str | None
     producer_props: tuple[str, ...]
@@ -237,6 +243,7 @@ def _throughput(text: str) -> float:
 @click.option("--payload-monotonic", is_flag=True, help="Use increasing numbers as values.")
 @record_options.keys_and_headers
 @click.option("--producers", type=INT, metavar="N", default=1, help="The number of producer processes. Default: 1.")
+@client_option
 @click.option("--command-property", multiple=True, metavar="K=V ...", help="One or more producer configs.")
 @click.option(
     "--command-config", metavar="FILE", help="Producer properties file, for example with TLS and SASL configs."
@@ -273,6 +280,7 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
     connection = _connection(request)
     settings = ProducerSettings.of(connection.settings, transactions=True)
     options.warn_of_ignored_settings("producer", consumer_only_settings(connection.settings))
+    new_run = _run_factory(request, connection, settings, metered=print_metrics)
     guard.approve_change(connection)
     loads = _loads(request, settings)
     room = disk_check.check_room(connection, loads[0].topics, _writing(request, loads[0], settings))
@@ -286,7 +294,7 @@ def command(request: ProducerPerfRequest, print_metrics: bool) -> Report:
         create_topic.create_default_topic(connection)
     bar = progress.ProgressBar(request.records, request.limits.duration_ms)
     with stop_on_signals():
-        run = _run(loads, connection, settings, bar, metered=print_metrics)
+        run = _run(loads, connection, new_run, bar)
     bar.clear()
     return _report(run, request, connection, room, print_metrics)
 
@@ -386,22 +394,32 @@ def _pieces(request: ProducerPerfRequest) -> list[bytes]:
     return pieces
 
 
+def _run_factory(
+    request: ProducerPerfRequest, connection: Connection, settings: ProducerSettings, *, metered: bool
+) -> parallel_producers.RunFactory:
+    """Raises Failure for an option or config that the client lacks."""
+    if request.client != KAFKA_PYTHON:
+        return partial(ProducerRun, connection=connection, settings=settings, metered=metered)
+    if metered and request.producers > 1:
+        raise Usage("--client kafka-python does not support --print-metrics with several --producers.")
+    # Importing kafka-python takes longer than a short run.
+    from kcli.perf.kafka_python.configs import producer_arguments
+    from kcli.perf.kafka_python.producer_run import KafkaPythonProducerRun
+
+    arguments = producer_arguments(connection)
+    return partial(
+        KafkaPythonProducerRun, connection=connection, settings=settings, arguments=arguments, metered=metered
+    )
+
+
 def _run(
-    loads: list[ProducerLoad],
-    connection: Connection,
-    settings: ProducerSettings,
-    bar: progress.ProgressBar,
-    *,
-    metered: bool,
+    loads: list[ProducerLoad], connection: Connection, new_run: parallel_producers.RunFactory, bar: progress.ProgressBar
 ) -> ProducerResult:
     if len(loads) > 1:
         return parallel_producers.run_producers(
-            loads, connection, settings, on_window=bar.window, notice=bar.warn, on_progress=bar.update, metered=metered
+            loads, connection, new_run, on_window=bar.window, notice=bar.warn, on_progress=bar.update
         )
-    run = ProducerRun(
-        loads[0], connection, settings, on_window=bar.window, notice=bar.warn, on_progress=bar.update, metered=metered
-    )
-    return run.run()
+    return new_run(loads[0], on_window=bar.window, notice=bar.warn, on_progress=bar.update).run()
 
 
 def _report(
@@ -415,7 +433,9 @@ def _report(
         print_message(render.corrected(run.latencies_from_due, request.throughput))
         lines.clear()
     client = connection.settings
-    measured = producer_metrics(run.measurements, client, run.elapsed_ms, run.started_ms) if print_metrics else {}
+    measured: Mapping[str, float | str] = {}
+    if print_metrics:
+        measured = run.client_metrics or producer_metrics(run.measurements, client, run.elapsed_ms, run.started_ms)
     text = "".join(f"{line}\n" for line in lines) + render.metrics(measured)
     failures = [*room.failures(run.sent // request.producers, request.producers)]
     if isinstance(run.stopped, Failure):

@@ -4,6 +4,7 @@ payloads                 the contents of records
 producer_run             one process that writes, measured
 parallel_producers       several processes that write
 consumer_run             one process that reads, measured
+kafka_python             the producer's and the consumer's run with kafka-python; client_option chooses it
 share_consumer_run       share consumers, measured
 latency_run              one record at a time, written and read back
 produce_and_consume_run  one process that writes and reads at once

@@ -5,7 +5,7 @@ its key, value, headers, timestamp and offset, and passed to a function, as a co
 `count_only` records are counted in the fetched batches instead.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from math import inf
 from typing import NamedTuple
 
@@ -48,14 +48,16 @@ class ConsumerTask(NamedTuple):
 class ConsumerResult(NamedTuple):
     """The result of a run.
 
-    joined_ms  when the partitions were known
-    timed_out  whether no records came for too long
-    waits      for each record, the time from asking for more records until it was there
+    batches         None if the client does not report them
+    joined_ms       when the partitions were known
+    timed_out       whether no records came for too long
+    waits           for each record, the time from asking for more records until it was there
+    client_metrics  the metrics of a client that has its own, instead of `measurements`
     """
 
     records: int
     bytes: int
-    batches: int
+    batches: int | None
     elapsed_ms: float
     joined_ms: float
     windows: list[StatsWindow]
@@ -66,10 +68,124 @@ class ConsumerResult(NamedTuple):
     count_only: bool
     waits: Latencies
     last_record_ms: float
+    client_metrics: Mapping[str, float] | None = None
+
+
+class ConsumerStats:
+    """The counts of a run that begins now, and when the run must end, whichever client fetches its records.
+
+    `on_window` gets each interval, the totals so far, and how much of the interval was spent on joining.
+    """
+
+    def __init__(
+        self,
+        task: ConsumerTask,
+        now_ms: Callable[[], float],
+        *,
+        on_window: Callable[[StatsWindow, int, int, int], None],
+        on_progress: Callable[[int, int, float], None],
+    ) -> None:
+        self._task = task
+        self._now_ms = now_ms
+        self._on_window = on_window
+        self._on_progress = on_progress
+        self._started_ms = wall_clock_ms()
+        self._start_ms = now_ms()
+        self._end_ms = self._start_ms + task.duration_ms
+        # Joining a group does not count as a wait for records.
+        self._deadline_ms = self._start_ms + (max(task.timeout_ms, JOIN_MS) if task.group else task.timeout_ms)
+        self._poll_start_ms = self._start_ms
+        self._window_start_ms = self._start_ms
+        self._records = 0
+        self._bytes = 0
+        self._reported = (0, 0)
+        self._joined_ms = 0.0
+        self._joined_reported_ms = 0.0
+        self._last_record_ms = 0.0
+        self._windows: list[StatsWindow] = []
+        self._waits = Latencies()
+        self._timed_out = False
+
+    @property
+    def missing_records(self) -> int:
+        return self._task.records - self._records
+
+    @property
+    def is_over(self) -> bool:
+        """Whether there are enough records, the time is over, or no records have come for too long."""
+        return self.missing_records <= 0 or self._timed_out or self._now_ms() >= self._end_ms
+
+    @property
+    def wait_ms(self) -> float:
+        """How long the next poll may wait for records."""
+        return max(min(min(self._deadline_ms, self._end_ms) - self._now_ms(), MAX_WAIT_MS), 0)
+
+    def on_assigned(self) -> None:
+        """Note that the consumer has partitions. Only the first call counts."""
+        if not self._joined_ms:
+            self._restart_wait()
+            self._joined_ms = self._poll_start_ms - self._start_ms
+
+    def add_poll(self, records: int, size: int) -> None:
+        """Count the result of a poll, which may be empty."""
+        now_ms = self._now_ms()
+        if not records:
+            self._timed_out = self._deadline_ms <= now_ms < self._end_ms
+            return
+        self._records += records
+        self._bytes += size
+        self._waits.add(now_ms - self._poll_start_ms, records)
+        if now_ms - self._window_start_ms >= self._task.interval_ms:
+            self._report_window(now_ms)
+        self._restart_wait()
+        self._last_record_ms = now_ms - self._start_ms
+        self._on_progress(self._records, self._bytes, self._last_record_ms)
+
+    def finish(self, end_ms: float, stopped: BaseException | None) -> ConsumerResult:
+        return ConsumerResult(
+            records=self._records,
+            bytes=self._bytes,
+            batches=None,
+            elapsed_ms=end_ms - self._start_ms,
+            joined_ms=self._joined_ms,
+            windows=[*self._windows, self._window(end_ms)],
+            timed_out=self._timed_out,
+            started_ms=self._started_ms,
+            measurements={},
+            stopped=stopped,
+            count_only=self._task.count_only,
+            waits=self._waits,
+            last_record_ms=self._last_record_ms,
+        )
+
+    def _restart_wait(self) -> None:
+        self._poll_start_ms = self._now_ms()
+        self._deadline_ms = self._poll_start_ms + self._task.timeout_ms
+
+    def _window(self, now_ms: float) -> StatsWindow:
+        records_before, bytes_before = self._reported
+        start_ms = self._window_start_ms - self._start_ms
+        return StatsWindow(
+            start_ms=start_ms,
+            elapsed_ms=now_ms - self._window_start_ms,
+            records=self._records - records_before,
+            bytes=self._bytes - bytes_before,
+            total_ms=0.0,
+            max_ms=0.0,
+        )
+
+    def _report_window(self, now_ms: float) -> None:
+        window = self._window(now_ms)
+        self._windows.append(window)
+        joined_ms = int(self._joined_ms - self._joined_reported_ms)
+        self._joined_reported_ms = self._joined_ms
+        self._on_window(window, self._records, self._bytes, joined_ms)
+        self._window_start_ms = now_ms
+        self._reported = (self._records, self._bytes)
 
 
 class ConsumerRun:
-    """One run. `on_window` gets each interval, the totals so far, and how much of the interval was spent on joining."""
+    """One run with kcli's consumer. `ConsumerStats` describes the callbacks."""
 
     def __init__(
         self,
@@ -89,12 +205,8 @@ class ConsumerRun:
         self._on_window = on_window
         self._notice = notice
         self._on_progress = on_progress
-        self._records = self._bytes = self._batches = 0
-        self._joined_ms = self._joined_reported_ms = 0.0
-        self._windows: list[StatsWindow] = []
-        self._waits = Latencies()
-        self._timed_out = False
-        self._end_ms = self._last_record_ms = 0.0
+        self._batches = 0
+        self._end_ms = 0.0
 
     def run(self) -> ConsumerResult:
         """Run it. Raises Failure if it cannot start; later errors are in the result."""
@@ -103,9 +215,9 @@ class ConsumerRun:
         with Network(self._connection, network_settings, notice=self._notice, metered=self._metered) as self._network:
             self._network.start()
             self._load_libraries()
-            started_ms = wall_clock_ms()
-            self._start_ms = self._window_start_ms = self._network.now_ms()
-            self._reported = (0, 0)
+            self._stats = ConsumerStats(
+                self._task, self._network.now_ms, on_window=self._on_window, on_progress=self._on_progress
+            )
             try:
                 self._read()
             except (Failure, KeyboardInterrupt) as error:
@@ -113,23 +225,9 @@ class ConsumerRun:
             if self._network.meter:
                 self._network.meter.set(CLIENT, "connections", self._network.connection_count)
                 self._network.meter.close()
-            elapsed_ms = (self._end_ms or self._network.now_ms()) - self._start_ms
-        self._windows.append(self._window(self._start_ms + elapsed_ms))
-        return ConsumerResult(
-            self._records,
-            self._bytes,
-            self._batches,
-            elapsed_ms,
-            self._joined_ms,
-            self._windows,
-            self._timed_out,
-            started_ms,
-            self._network.meter.rows if self._network.meter else {},
-            stopped,
-            self._task.count_only,
-            self._waits,
-            self._last_record_ms,
-        )
+            result = self._stats.finish(self._end_ms or self._network.now_ms(), stopped)
+        meter = self._network.meter
+        return result._replace(batches=self._batches, measurements=meter.rows if meter else {})
 
     def _load_libraries(self) -> None:
         """Import what reading needs, so that this is not measured."""
@@ -161,57 +259,16 @@ class ConsumerRun:
                 member.leave()
 
     def _read_of(self, fetcher: Fetcher, source: Subscription | GroupReader, stop: DeferredStop | None = None) -> None:
-        network = self._network
-        task = self._task
-        receive = None if task.count_only else record_bytes
-        # Joining a group does not count as a wait for records.
-        deadline_ms = network.now_ms() + (max(task.timeout_ms, JOIN_MS) if task.group else task.timeout_ms)
-        asked_ms = network.now_ms()
-        end_ms = self._start_ms + task.duration_ms
-        while self._records < task.records and network.now_ms() < end_ms:
+        stats = self._stats
+        receive = None if self._task.count_only else record_bytes
+        while not stats.is_over:
             if stop:
                 stop.check()
             source.discover()
-            if source.seen and not self._joined_ms:
-                asked_ms = network.now_ms()
-                self._joined_ms = asked_ms - self._start_ms
-                deadline_ms = asked_ms + task.timeout_ms
-            wait_ms = min(min(deadline_ms, end_ms) - network.now_ms(), source.wait_ms, MAX_WAIT_MS)
-            polls = -(-(task.records - self._records) // POLL_RECORDS)
-            count, _ = fetcher.count_records(max(wait_ms, 0), polls * POLL_RECORDS, receive)
-            now_ms = network.now_ms()
-            if count.records:
-                self._records += count.records
-                self._bytes += count.bytes
-                self._batches += count.batches
-                self._waits.add(now_ms - asked_ms, count.records)
-                if now_ms - self._window_start_ms >= task.interval_ms:
-                    self._report_window(now_ms)
-                asked_ms = network.now_ms()
-                deadline_ms = asked_ms + task.timeout_ms
-                self._last_record_ms = now_ms - self._start_ms
-                self._on_progress(self._records, self._bytes, self._last_record_ms)
-            elif deadline_ms <= now_ms < end_ms:
-                self._timed_out = True
-                return
-
-    def _window(self, now_ms: float) -> StatsWindow:
-        records_before, bytes_before = self._reported
-        start_ms = self._window_start_ms - self._start_ms
-        return StatsWindow(
-            start_ms=start_ms,
-            elapsed_ms=now_ms - self._window_start_ms,
-            records=self._records - records_before,
-            bytes=self._bytes - bytes_before,
-            total_ms=0.0,
-            max_ms=0.0,
-        )
-
-    def _report_window(self, now_ms: float) -> None:
-        window = self._window(now_ms)
-        self._windows.append(window)
-        joined_ms = int(self._joined_ms - self._joined_reported_ms)
-        self._joined_reported_ms = self._joined_ms
-        self._on_window(window, self._records, self._bytes, joined_ms)
-        self._window_start_ms = now_ms
-        self._reported = (self._records, self._bytes)
+            if source.seen:
+                stats.on_assigned()
+            polls = -(-stats.missing_records // POLL_RECORDS)
+            wait_ms = max(min(stats.wait_ms, source.wait_ms), 0)
+            count, _ = fetcher.count_records(wait_ms, polls * POLL_RECORDS, receive)
+            self._batches += count.batches
+            stats.add_poll(count.records, count.bytes)

@@ -11,6 +11,7 @@ from typing import Any
 
 from kcli.client.connection.properties import HIDDEN, SECRET, hide_url_passwords
 from kcli.perf import hdr_histogram
+from kcli.perf.client_option import KAFKA_PYTHON
 from kcli.perf.consumer_run import ConsumerResult
 from kcli.perf.latency_run import LatencyResult
 from kcli.perf.machine import machine, versions
@@ -78,12 +79,12 @@ def metrics(measurements: Mapping[str, float | str]) -> dict[str, Any]:
     return {"metrics": rows} if rows else {}
 
 
-def machine_data() -> dict[str, Any]:
-    """The time, the machine and the versions."""
+def machine_data(client: object = None) -> dict[str, Any]:
+    """The time, the machine and the versions. `client` is the value of --client, if the tool has that option."""
     return {
         "at": datetime.fromtimestamp(time.time_ns() // 10**9, UTC).isoformat(timespec="seconds"),
         "machine": machine(),
-        "versions": versions(),
+        "versions": versions(KAFKA_PYTHON) if client == KAFKA_PYTHON else versions(),
     }
 
 
@@ -106,7 +107,7 @@ def producer_result(run: ProducerResult, options: Mapping[str, object], client: 
     stats = run.stats
     return {
         "tool": "producer-perf-test",
-        **machine_data(),
+        **machine_data(options.get("client")),
         "run": dict(options),
         "client": settings(client),
         "started_ms": run.started_ms,
@@ -130,7 +131,7 @@ def consumer_result(run: ConsumerResult, options: Mapping[str, object], client: 
     """The result of consumer-perf-test, with the options of the run and the settings of its `client`."""
     return {
         "tool": "consumer-perf-test",
-        **machine_data(),
+        **machine_data(options.get("client")),
         "run": dict(options),
         "client": settings(client),
         "started_ms": run.started_ms,

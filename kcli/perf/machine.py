@@ -36,9 +36,9 @@ def machine() -> dict[str, Any]:
     }
 
 
-def versions() -> dict[str, str]:
+def versions(*other_libraries: str) -> dict[str, str]:
     names_and_versions = {"kcli": __version__, "python": platform.python_version()}
-    for library in LIBRARIES:
+    for library in (*LIBRARIES, *other_libraries):
         try:
             names_and_versions[library] = version(library)
         except PackageNotFoundError:

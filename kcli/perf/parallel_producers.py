@@ -7,32 +7,42 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from multiprocessing.connection import Connection as Pipe
 from multiprocessing.connection import wait
-from typing import Any
+from typing import Any, Protocol
 
 from kcli import guard
 from kcli.client.connection import Connection
-from kcli.client.pipeline.client_settings import ProducerSettings
 from kcli.client.pipeline.meter import Series
 from kcli.client.pipeline.stop_signals import signals_blocked, stop_on_signals, unblock_signals
 from kcli.client.transport import request_trace
 from kcli.errors import Failure
 from kcli.perf.model import RunStats, StatsWindow
-from kcli.perf.producer_run import ProducerLoad, ProducerResult, ProducerRun
+from kcli.perf.producer_run import ProducerLoad, ProducerResult
 
 OnWindow = Callable[[StatsWindow, bool], None]
 OnProgress = Callable[[int, int, float], None]
 PROGRESS_MS = 200.0  # how often a process reports its progress
 
 
+class Run(Protocol):
+    def run(self) -> ProducerResult: ...
+
+
+class RunFactory(Protocol):
+    """Prepares the run of one load with a client."""
+
+    def __call__(
+        self, load: ProducerLoad, *, on_window: OnWindow, notice: Callable[[str], None], on_progress: OnProgress
+    ) -> Run: ...
+
+
 def run_producers(
     loads: Sequence[ProducerLoad],
     connection: Connection,
-    settings: ProducerSettings,
+    new_run: RunFactory,
     *,
     on_window: OnWindow,
     notice: Callable[[str], None],
     on_progress: OnProgress,
-    metered: bool = False,
 ) -> ProducerResult:
     """Run all loads at the same time. Raises Failure: one of them cannot start."""
     # Child processes cannot ask the user; they inherit the answer.
@@ -47,7 +57,7 @@ def run_producers(
             with signals_blocked():
                 for load in loads:
                     ours, theirs = context.Pipe(duplex=False)
-                    arguments = theirs, load, connection, settings, metered
+                    arguments = theirs, load, connection, new_run
                     child = context.Process(target=_child, args=arguments, daemon=True)
                     child.start()
                     children.append(child)
@@ -84,7 +94,7 @@ def signals_of_a_child() -> Iterator[None]:
         yield
 
 
-def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, settings: ProducerSettings, metered: bool) -> None:
+def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, new_run: RunFactory) -> None:
     next_ms = 0.0
 
     def on_progress(records: int, size: int, elapsed_ms: float) -> None:
@@ -96,14 +106,11 @@ def _child(pipe: Pipe, load: ProducerLoad, connection: Connection, settings: Pro
     # It may be stopped before the run begins, or after its result is sent.
     with pipe, suppress(KeyboardInterrupt), signals_of_a_child():
         try:
-            run = ProducerRun(
+            run = new_run(
                 load,
-                connection,
-                settings,
                 on_window=lambda window, first: pipe.send(("window", (window, first))),
                 notice=lambda text: pipe.send(("notice", text)),
                 on_progress=on_progress,
-                metered=metered,
             )
             try:
                 result = run.run()

@@ -4,7 +4,7 @@ The latency of a record is the time from passing it to the producer until its ba
 At a fixed rate it is also measured from the time at which the record was due, which shows a run that cannot keep up.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from math import inf
 from typing import NamedTuple
 
@@ -59,7 +59,8 @@ class ProducerResult(NamedTuple):
     steady           the records after the warm-up
     steady_from_due  their latencies from the time at which they were due
     stopped          why it ended early, if it did
-    batch_bytes      the size of the delivered batches, after compression
+    batch_bytes      the size of the delivered batches, after compression; 0 if the client does not report it
+    client_metrics   the metrics of a client that has its own, instead of `measurements`
     """
 
     stats: RunStats
@@ -74,10 +75,104 @@ class ProducerResult(NamedTuple):
     measurements: Measurements  # nothing, unless the run was metered
     stopped: BaseException | None
     batch_bytes: int = 0
+    client_metrics: Mapping[str, float] | None = None
+
+
+class ProducerStats:
+    """The counts and latencies of a run that began at `start_ms`, whichever client sends its records.
+
+    `on_window` gets each interval, and whether it is the first of the steady state.
+    """
+
+    def __init__(
+        self,
+        load: ProducerLoad,
+        start_ms: float,
+        *,
+        on_window: Callable[[StatsWindow, bool], None],
+        notice: Callable[[str], None],
+        on_progress: Callable[[int, int, float], None] | None,
+    ) -> None:
+        self.start_ms = start_ms
+        self.sent = 0
+        self.failed = 0
+        self._started_ms = wall_clock_ms()
+        self._load = load
+        self._on_window = on_window
+        self._notice = notice
+        self._on_progress = on_progress
+        self._pace = Pace(load.throughput)
+        self._total = RunStats(start_ms, load.interval_ms)
+        self._steady: RunStats | None = None
+        self._due = Latencies() if self._pace.limited else None
+        self._steady_due = Latencies()
+        self._reasons: set[str] = set()
+        self._has_unreported_reasons = False
+
+    def before_send(self, now_ms: float) -> None:
+        """Begin the steady state if all records of the warm-up have been sent."""
+        if self._steady is None and 0 < self._load.warmup <= self.sent:
+            self._steady = RunStats(now_ms, self._load.interval_ms)
+
+    def add_acknowledged(self, chunk: SentRecords, indexes: Sequence[int], time_ms: float) -> None:
+        """Count the records of `chunk` that have these ascending indexes."""
+        latency = time_ms - chunk.sent_ms
+        size = chunk.bytes(indexes)
+        self._total.add(latency, len(indexes), size)
+        steady = self._steady if chunk.first >= self._load.warmup else None
+        if steady:
+            steady.add(latency, len(indexes), size)
+        if self._due is not None:
+            from_due_ms = time_ms - self.start_ms - self._pace.moment_ms(chunk.first)
+            self._due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
+            if steady:
+                self._steady_due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
+
+    def add_failed(self, reason: str | None) -> None:
+        """Count a failed record, and report its reason once. None: the end of the run explains the failure."""
+        self.failed += 1
+        if reason is None or reason in self._reasons:
+            return
+        if len(self._reasons) < MAX_REASONS:
+            self._reasons.add(reason)
+            self._notice(reason)
+        elif not self._has_unreported_reasons:
+            self._has_unreported_reasons = True
+            self._notice("Further failures are not reported.")
+
+    def report(self, now_ms: float) -> None:
+        """Report the progress, and an interval that is over; once records of the steady state arrive, only theirs."""
+        steady = self._steady
+        is_first = steady is not None and not steady.windows
+        steady_window = steady.turned(now_ms) if steady and steady.latencies.records else None
+        window = self._total.turned(now_ms)
+        if steady_window:
+            self._on_window(steady_window, is_first)
+        elif window and steady is None:
+            self._on_window(window, False)
+        if self._on_progress:
+            self._on_progress(self._total.latencies.records, self._total.bytes, now_ms - self.start_ms)
+
+    def finish(self, end_ms: float, stopped: BaseException | None) -> ProducerResult:
+        for stats in filter(None, (self._total, self._steady)):
+            stats.close(end_ms)
+        return ProducerResult(
+            stats=self._total,
+            elapsed_ms=end_ms - self.start_ms,
+            steady=self._steady,
+            steady_elapsed_ms=end_ms - self._steady.start_ms if self._steady else 0.0,
+            latencies_from_due=self._due,
+            steady_from_due=self._steady_due,
+            sent=self.sent,
+            failed=self.failed,
+            started_ms=self._started_ms,
+            measurements={},
+            stopped=stopped,
+        )
 
 
 class ProducerRun:
-    """One run. `on_window` gets each interval, and whether it is the first of the steady state."""
+    """One run with kcli's producer. `ProducerStats` describes the callbacks."""
 
     def __init__(
         self,
@@ -100,12 +195,8 @@ class ProducerRun:
         self._pace = Pace(load.throughput)
         records_per_chunk = max(settings.batch_size, CHUNK_BYTES) // (load.payloads.largest + RECORD_OVERHEAD)
         self._chunk = max(1, min(MAX_CHUNK, records_per_chunk))
-        self._steady: RunStats | None = None
-        self._due = Latencies() if self._pace.limited else None
-        self._steady_due = Latencies()
-        self._sent = self._failed = 0
         self._batch_bytes = 0
-        self._reasons: dict[str, int] = {}
+        self._is_aborting = False
         self._meter: Meter | None = None
         self._brokers_failure: Failure | None = None  # set when the brokers have stopped accepting records
         self._acknowledged: list[MarkedRecords] = []  # acknowledged records that have not been counted yet
@@ -129,8 +220,9 @@ class ProducerRun:
                 failed=self._on_failed,
                 delivered=self._on_delivered,
             )
-            started_ms = wall_clock_ms()
-            self._stats = RunStats(self._now(), self._load.interval_ms)
+            self._stats = ProducerStats(
+                self._load, self._now(), on_window=self._on_window, notice=self._notice, on_progress=self._on_progress
+            )
             self._last_accepted_ms = self._stats.start_ms
             try:
                 with DeferredStop(self._network.wake) as transactions.producer.hold:
@@ -142,32 +234,15 @@ class ProducerRun:
             except (Failure, KeyboardInterrupt) as error:
                 stopped = error
                 transactions.producer.hold = None
-                self._reasons.setdefault(ABANDONED, 1)  # the abort is reported once
+                self._is_aborting = True
                 if abort_message := transactions.abort():
                     self._notice(abort_message)
                 self._network.wait_for_responses(STOP_TIMEOUT_MS)
             self._count_acknowledged()
             end_ms = self._now()
-            for stats in filter(None, (self._stats, self._steady)):
-                stats.close(end_ms)
             self._measure_end_state(transactions.producer, end_ms)
-        if not self._brokers_failure and self._failed > sum(self._reasons.values()):
-            self._notice("Further failures are not reported.")
-        steady_ms = end_ms - self._steady.start_ms if self._steady else 0.0
-        return ProducerResult(
-            stats=self._stats,
-            elapsed_ms=end_ms - self._stats.start_ms,
-            steady=self._steady,
-            steady_elapsed_ms=steady_ms,
-            latencies_from_due=self._due,
-            steady_from_due=self._steady_due,
-            sent=self._sent,
-            failed=self._failed,
-            started_ms=started_ms,
-            measurements=self._meter.rows if self._meter else {},
-            stopped=stopped or self._brokers_failure,
-            batch_bytes=self._batch_bytes,
-        )
+        result = self._stats.finish(end_ms, stopped or self._brokers_failure)
+        return result._replace(measurements=self._meter.rows if self._meter else {}, batch_bytes=self._batch_bytes)
 
     def _measure_end_state(self, producer: Producer, now_ms: float) -> None:
         """Measure the state at the end."""
@@ -191,15 +266,14 @@ class ProducerRun:
         producer = transactions.producer
         records = pace.records_in(load.duration_ms, load.records)
         end_ms = self._stats.start_ms + load.duration_ms
-        while self._sent < records:
+        while self._stats.sent < records:
             if self._brokers_failure:
                 raise self._brokers_failure
             if producer.hold:
                 producer.hold.check()
             now_ms = self._now()
-            sent = self._sent
-            if load.warmup and sent >= load.warmup and self._steady is None:
-                self._steady = RunStats(now_ms, load.interval_ms)
+            sent = self._stats.sent
+            self._stats.before_send(now_ms)
             limit = min(load.warmup, records) if sent < load.warmup else records
             count = min(self._chunk, limit - sent)
             if pace.limited:
@@ -218,7 +292,7 @@ class ProducerRun:
             transactions.before_send(now_ms)
             topic = load.topics[topic_index % len(load.topics)]
             producer.send_chunk(topic, chunk, mark=SentRecords(now_ms, sent, sizes))
-            self._sent += count
+            self._stats.sent += count
             if not pace.limited:
                 producer.reduce_backlog()
             transactions.after_send(now_ms)
@@ -244,60 +318,35 @@ class ProducerRun:
 
     def _count_acknowledged(self) -> None:
         """Count the records that were acknowledged last, all at the same time."""
-        time_ms = self._acknowledged_ms
-        stats = self._stats
-        warmup = self._load.warmup
         for chunk, indexes in merge_marks(self._acknowledged):
             assert isinstance(chunk, SentRecords), "every record is sent with one"
-            latency = time_ms - chunk.sent_ms
-            size = chunk.bytes(indexes)
-            stats.add(latency, len(indexes), size)
-            steady = self._steady if chunk.first >= warmup else None
-            if steady:
-                steady.add(latency, len(indexes), size)
-            if self._due is not None:
-                from_due_ms = time_ms - stats.start_ms - self._pace.moment_ms(chunk.first)
-                self._due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
-                if steady:
-                    self._steady_due.add_paced(from_due_ms, self._pace.moment_ms(1), indexes)
+            self._stats.add_acknowledged(chunk, indexes, self._acknowledged_ms)
         if self._acknowledged:
             self._acknowledged.clear()
-            self._report_window(time_ms)
-            if self._on_progress:
-                self._on_progress(stats.latencies.records, stats.bytes, time_ms - stats.start_ms)
-
-    def _report_window(self, now_ms: float) -> None:
-        """Report an interval that is over; once records of the steady state arrive, only theirs."""
-        steady = self._steady
-        is_first = steady is not None and not steady.windows
-        steady_window = steady.turned(now_ms) if steady and steady.latencies.records else None
-        window = self._stats.turned(now_ms)
-        if steady_window:
-            self._on_window(steady_window, is_first)
-        elif window and steady is None:
-            self._on_window(window, False)
+            self._stats.report(self._acknowledged_ms)
 
     def _on_failed(self, failed: FailedRecords) -> None:
         if self._meter:
             self._meter.failed(failed.topic, len(failed.records))
         if self._brokers_failure:
-            self._failed += len(failed.records)
+            self._stats.failed += len(failed.records)
             return
         self._brokers_failure = brokers_failure(
             failed, self._now() - self._last_accepted_ms, self._settings.delivery_ms
         )
+        prefix = f"{exception_class(failed.error)}: " if is_script_call() else ""
         for _, _, reason in failed.records:
-            self._failed += 1
-            if reason in self._reasons or len(self._reasons) < MAX_REASONS:
-                self._reasons[reason] = self._reasons.get(reason, 0) + 1
-                if self._reasons[reason] == 1:
-                    self._notice(f"{exception_class(failed.error)}: {reason}" if is_script_call() else reason)
+            self._stats.add_failed(None if self._is_aborting and reason == ABANDONED else prefix + reason)
 
 
 def brokers_failure(failed: FailedRecords, untaken_ms: float, limit_ms: int) -> Failure | None:
     """The failure if no broker has accepted a record for that long; None if there is another reason."""
     if failed.error != ErrorCode.REQUEST_TIMED_OUT or untaken_ms < limit_ms:
         return None
+    return delivery_timeout_failure(limit_ms)
+
+
+def delivery_timeout_failure(limit_ms: int) -> Failure:
     return Failure(
         f"No broker has accepted a record for {limit_ms} ms (delivery.timeout.ms): the run ends here",
         "Are the brokers running? Try 'kcli cluster status'.",

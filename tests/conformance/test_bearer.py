@@ -104,6 +104,15 @@ def test_kcli_shows_a_token_of_the_authorization_server(
     assert b"rejected the request: invalid_client: wrong secret" in refused.stderr
 
 
+def test_a_performance_test_with_kafka_python_authenticates_with_a_token(
+    node: Node, server: AuthorizationServer, tmp_path: Path
+) -> None:
+    connection = "-b", at(node, "SIGNED"), "--command-config", str(settings(tmp_path, server.url))
+    options = "--client", "kafka-python", "--num-records", "5"
+    result = kcli("producer-perf-test", create_topic(node.bootstrap), *options, *connection)
+    assert result.stdout.startswith(b"5 records sent, "), result.stderr
+
+
 def test_a_token_that_nobody_signed_is_refused_where_they_must_be(node: Node) -> None:
     login = ["sasl.mechanism=OAUTHBEARER", "security.protocol=SASL_PLAINTEXT"]
     login.append(f'sasl.jaas.config={MODULE} unsecuredLoginStringClaim_sub="ann";')

@@ -31,28 +31,31 @@ def principal(settings: Mapping[str, str]) -> str | None:
         return "User:ANONYMOUS"
     if protocol == "SSL" or mechanism not in ("PLAIN", *SCRAM):
         return None
-    options = _options(settings, mechanism)
+    options = jaas_options(settings, mechanism)
     return None if options.get("tokenauth", "").lower() == "true" else f"User:{options.get('username', '')}"
 
 
-def _options(settings: Mapping[str, str], mechanism: str) -> dict[str, str]:
+def jaas_options(settings: Mapping[str, str], mechanism: str) -> dict[str, str]:
     """The options of the JAAS entry."""
     return jaas.options(
         settings.get("sasl.jaas.config") or jaas.entry_in_file(os.environ, mechanism, "KafkaClient") or ""
     )
 
 
+def msk_settings(settings: Mapping[str, str], host: str) -> dict[str, str] | None:
+    """The configs for OAUTHBEARER if `settings` choose Amazon's IAM authentication; None otherwise."""
+    if settings.get("sasl.mechanism") != MSK and not settings.get(HANDLER, "").startswith("software.amazon.msk."):
+        return None
+    # Amazon's brokers take the same proof by OAUTHBEARER, which is what its own library for Python makes.
+    return {**settings, HANDLER: settings.get(HANDLER) or "IAMClientCallbackHandler", "bootstrap.servers": host}
+
+
 def log_in(settings: Mapping[str, str], host: str) -> LogIn:
     """The mechanism and conversation that the settings choose for a broker. Raises Setup."""
     mechanism = settings.get("sasl.mechanism", "GSSAPI")
-    options = _options(settings, mechanism)
-    if mechanism == MSK or settings.get(HANDLER, "").startswith("software.amazon.msk."):
-        # Amazon's brokers take the same proof by OAUTHBEARER, which is what its own library for Python makes.
-        msk_settings = {HANDLER: settings.get(HANDLER) or "IAMClientCallbackHandler", "bootstrap.servers": host}
-        return LogIn(
-            oauthbearer.MECHANISM,
-            login.conversation(oauthbearer.MECHANISM, options, {**settings, **msk_settings}, host),
-        )
+    options = jaas_options(settings, mechanism)
+    if bearer_settings := msk_settings(settings, host):
+        return LogIn(oauthbearer.MECHANISM, login.conversation(oauthbearer.MECHANISM, options, bearer_settings, host))
     if "sasl.mechanism" not in settings and "sasl.kerberos.service.name" not in settings:
         raise Setup(
             "sasl.mechanism is not set, and Kafka's default is GSSAPI, which needs sasl.kerberos.service.name",

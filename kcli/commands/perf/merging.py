@@ -239,7 +239,7 @@ def _producer_fields(runs: Sequence[NamedResult], series: Sequence[Result]) -> d
 
 def _consumer_fields(results: Sequence[Result], series: Sequence[Result]) -> dict[str, Any]:
     return {
-        "batches": _total(results, "batches"),
+        "batches": None if any(result["batches"] is None for result in results) else _total(results, "batches"),
         "measured": results[0].get("measured", "count"),
         "joined_ms": max(result["joined_ms"] for result in results),
         "timed_out": any(result["timed_out"] for result in results),

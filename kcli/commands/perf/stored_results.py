@@ -5,8 +5,10 @@ from typing import Any
 
 from kcli.errors import Setup
 from kcli.files import documents
+from kcli.perf.client_option import KCLI
 
 MAX_TOOL = "perf max"
+TOOLS_WITH_CLIENT = ("producer-perf-test", "consumer-perf-test")
 # No count or time of a run is larger, and sums of such numbers still fit into the 64 bits of a JSON integer.
 MAX_MEASURED = 1 << 53
 # Options and configs may have Java's largest long, for "no limit".
@@ -23,6 +25,8 @@ def load_result(path: str) -> dict[str, Any]:
         for field, number in _numbers(section, content):
             if not abs(number) <= limit:
                 raise Setup(f"{path} is invalid", f"{field}: {number!s:.40} is too large for the result of a run")
+    if result["tool"] in TOOLS_WITH_CLIENT:
+        result["run"].setdefault("client", KCLI)  # releases up to 0.5 had no --client
     return result
 
 

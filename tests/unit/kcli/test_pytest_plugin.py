@@ -56,11 +56,13 @@ def test_the_test_of_the_guide_finds_the_bug_and_passes_after_the_fix(tmp_path: 
     files["fixed_billing.py"] = files["billing.py"].replace(before, after)
     for name, text in files.items():
         (tmp_path / name).write_text(text)
+    fixed_test = files["test_billing.py"].replace("import billing", "import fixed_billing as billing")
+    # Importing kafka-python 3.0 causes these warnings.
     result = run(
-        tmp_path, installed, files["test_billing.py"].replace("import billing", "import fixed_billing as billing")
+        tmp_path, installed, fixed_test, "-Wignore:read_text is deprecated", "-Wignore:open_text is deprecated"
     )
     assert "FAILED test_billing.py::test_no_order_is_lost_in_a_crash" in result.stdout
-    assert "1 failed, 1 passed" in result.stdout
+    assert "1 failed, 2 passed" in result.stdout
     assert "assert [b'invoice for lamp'] == " in result.stdout
     assert re.search(
         r"kcli cluster in .*\nRequests with errors: 1\n.* TOPIC_AUTHORIZATION_FAILED \(invoices-0\)", result.stdout

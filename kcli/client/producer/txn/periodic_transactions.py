@@ -12,6 +12,8 @@ from kcli.client.producer.txn.transactional_producer import TransactionalProduce
 from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
 
+ABORTED = "The open transaction was aborted: read_committed consumers will not see its records."
+
 
 class PeriodicTransactions:
     """Transactions of `duration_ms` each. Without a transactional.id, `producer` is a plain one."""
@@ -73,4 +75,4 @@ class PeriodicTransactions:
                 self._transactional.abort()
         except Failure as failure:
             return f"The open transaction could not be aborted: {failure.message}"
-        return "The open transaction was aborted: read_committed consumers will not see its records."
+        return ABORTED

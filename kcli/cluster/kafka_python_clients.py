@@ -1,0 +1,80 @@
+"""kafka-python's clients for a test cluster, which are closed together."""
+
+import ssl
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import wait
+from contextlib import contextmanager
+from functools import partial
+from typing import Any
+
+from kcli.cluster.node_commands import TIMEOUT_S
+
+# kafka-python's keyword for each config of librdkafka that a test cluster needs.
+KEYWORDS = {
+    "bootstrap.servers": "bootstrap_servers",
+    "security.protocol": "security_protocol",
+    "ssl.ca.location": "ssl_cafile",
+    "sasl.mechanism": "sasl_mechanism",
+    "sasl.username": "sasl_plain_username",
+    "sasl.password": "sasl_plain_password",
+}
+# A test usually produces first, and must not wait forever for a record.
+CONSUMER_DEFAULTS = {"auto_offset_reset": "earliest", "consumer_timeout_ms": int(TIMEOUT_S * 1000)}
+GRACE_S = 1.0
+
+
+class KafkaPythonClients:
+    """In each method, `config` is the cluster's config for librdkafka, and `options` are kafka-python's keywords.
+
+    The methods import kafka-python, which is slow, and which many tests do not use.
+    """
+
+    def __init__(self) -> None:
+        self._closers: list[Callable[[], object]] = []
+
+    def producer(self, config: Mapping[str, str], options: Mapping[str, Any]) -> Any:
+        from kcli.client.kafka_python import KafkaProducer
+
+        producer = KafkaProducer(**_arguments(config, options))
+        self._closers.append(partial(producer.close, timeout=GRACE_S))
+        return producer
+
+    def consumer(self, topics: list[str], config: Mapping[str, str], options: Mapping[str, Any]) -> Any:
+        from kafka import KafkaConsumer
+
+        consumer = KafkaConsumer(*topics, **_arguments(config, {**CONSUMER_DEFAULTS, **options}))
+        self._closers.append(partial(consumer.close, autocommit=False))
+        return consumer
+
+    def admin(self, config: Mapping[str, str], options: Mapping[str, Any]) -> Any:
+        from kafka import KafkaAdminClient
+
+        admin = KafkaAdminClient(**_arguments(config, options))
+        self._closers.append(admin.close)
+        return admin
+
+    @contextmanager
+    def closing(self) -> Iterator[None]:
+        """Close the clients before the block, which must kill or reset the nodes.
+
+        A client that waits for a paused node or a delayed response can only finish after the block.
+        """
+        if not self._closers:
+            yield
+            return
+        from kcli.client.kafka_python import call_in_thread
+
+        futures = [call_in_thread(close) for close in self._closers]
+        self._closers.clear()
+        wait(futures, timeout=GRACE_S)
+        yield
+        for future in wait(futures, timeout=TIMEOUT_S).done:
+            future.result()
+
+
+def _arguments(config: Mapping[str, str], options: Mapping[str, Any]) -> dict[str, Any]:
+    arguments: dict[str, Any] = {KEYWORDS[name]: value for name, value in config.items()}
+    # The context that kafka-python 2 would build causes a DeprecationWarning, which fails strict test suites.
+    if "ssl_cafile" in arguments and not any(keyword.startswith("ssl_") for keyword in options):
+        arguments["ssl_context"] = ssl.create_default_context(cafile=arguments["ssl_cafile"])
+    return {**arguments, "bootstrap_servers": config["bootstrap.servers"].split(","), **options}

@@ -1,0 +1,131 @@
+"""Translates Kafka's client configs into the keyword arguments of kafka-python.
+
+A config that was not specified keeps kafka-python's default, as it does in an application.
+"""
+
+from collections.abc import Collection, Mapping
+from importlib import import_module
+from importlib.util import find_spec
+from typing import Any
+
+import kafka
+from kafka import codec
+
+from kcli.client.connection import Connection, sasl
+from kcli.client.pipeline import known_settings
+from kcli.client.pipeline.client_settings import LONG, UNSUPPORTED, TypedSettings
+from kcli.client.transport.sockets import BUFFERS, ROUTES
+from kcli.errors import Setup
+from kcli_security import kerberos, oauthbearer, tls, token_sources
+from kcli_security.security_error import SecurityError
+
+Arguments = dict[str, Any]
+
+CONNECTION_PREFIXES = ("bootstrap.servers", "config.providers", "sasl.", "security.", "ssl.")
+# kcli has already checked that these have Kafka's default, which is also how kafka-python behaves.
+AT_DEFAULT = UNSUPPORTED.keys() - {"partitioner.class"}
+TEXT_CONFIGS = frozenset(
+    {
+        "auto.offset.reset", "client.id", "client.rack", "compression.type", "group.id", "group.instance.id",
+        "isolation.level", "transactional.id",
+    }
+)  # fmt: skip
+# Its values are Java classes, which kafka-python cannot load.
+ASSIGNORS = "partition.assignment.strategy"
+CODEC_PACKAGES = {"snappy": "python-snappy", "lz4": "lz4", "zstd": "zstandard"}
+
+
+def producer_arguments(connection: Connection) -> Arguments:
+    """Raises Setup for a config that the installed kafka-python lacks."""
+    arguments = _arguments(connection, known_settings.PRODUCERS, kafka.KafkaProducer.DEFAULT_CONFIG)
+    compression = arguments.get("compression_type")
+    if compression in CODEC_PACKAGES and not getattr(codec, f"has_{compression}")():
+        raise Setup(
+            f"kafka-python needs the package {CODEC_PACKAGES[compression]} for compression.type={compression}",
+            "Install it in kcli's environment.",
+        )
+    return arguments
+
+
+def consumer_arguments(connection: Connection, group: str | None) -> Arguments:
+    """Raises Setup for a config that the installed kafka-python lacks."""
+    names = known_settings.CONSUMERS - {"group.id"}
+    if group is None:
+        names -= known_settings.GROUP_MEMBER_SETTINGS - {"max.poll.records"}
+    if connection.settings.get("group.protocol", "").lower() == "classic":
+        names -= {"group.protocol"}
+    return _arguments(connection, names, kafka.KafkaConsumer.DEFAULT_CONFIG) | {"group_id": group}
+
+
+def _arguments(connection: Connection, client_configs: Collection[str], defaults: Mapping[str, object]) -> Arguments:
+    """`client_configs` are those that apply to this kind of client. The command has warned about all others."""
+    settings = connection.settings
+    names = {
+        name: name.replace(".", "_")
+        for name in sorted(settings.keys() - known_settings.NO_EFFECT - AT_DEFAULT)
+        if name == ROUTES or (name in client_configs and not name.startswith(CONNECTION_PREFIXES))
+    }
+    if unsupported := [name for name, keyword in names.items() if keyword not in defaults or name == ASSIGNORS]:
+        raise _unsupported(", ".join(unsupported))
+    typed = TypedSettings(settings)
+    arguments = {keyword: _value(typed, name, defaults[keyword]) for name, keyword in names.items()}
+    try:
+        return arguments | _security_arguments(connection) | {"bootstrap_servers": connection.named.split(",")}
+    except SecurityError as error:
+        raise Setup(error.message, error.advice) from error
+
+
+def _unsupported(feature: str) -> Setup:
+    return Setup(f"--client kafka-python ({kafka.__version__}) does not support {feature}", "Remove it, or --client.")
+
+
+def _value(settings: TypedSettings, name: str, default: object) -> object:
+    text = settings.texts[name].strip()
+    if (name, text) == ("compression.type", "none") or (name in BUFFERS and text == "-1"):
+        return None
+    if name in TEXT_CONFIGS or (name, text) == ("acks", "all"):
+        return text
+    if isinstance(default, bool):
+        return settings.flag(name, default)
+    return settings.number(name, 0, low=-1, bits=LONG)
+
+
+def _security_arguments(connection: Connection) -> Arguments:
+    protocol = connection.settings.get("security.protocol", "PLAINTEXT").upper()
+    arguments: Arguments = {"security_protocol": protocol}
+    if protocol.endswith("SSL"):
+        arguments["ssl_context"] = tls.client_context(connection.settings)
+    if protocol.startswith("SASL"):
+        arguments |= _sasl_arguments(connection.settings, host=connection.bootstrap[0][0])
+    return arguments
+
+
+def _sasl_arguments(settings: Mapping[str, str], host: str) -> Arguments:
+    mechanism = sasl.log_in(settings, host).mechanism  # this call also checks the configs
+    options = sasl.jaas_options(settings, settings.get("sasl.mechanism", mechanism))
+    arguments: Arguments = {"sasl_mechanism": mechanism}
+    if mechanism == oauthbearer.MECHANISM:
+        provider = _token_provider(sasl.msk_settings(settings, host) or settings, options)
+        return arguments | {"sasl_oauth_token_provider": provider}
+    if mechanism == kerberos.MECHANISM:
+        if options.keys() & {"keyTab", "ticketCache"}:
+            raise _unsupported("keyTab or ticketCache in sasl.jaas.config; it uses the ticket of kinit")
+        return arguments | {"sasl_kerberos_service_name": kerberos.service(settings, options)}
+    if options.get("tokenauth", "").lower() == "true":
+        raise _unsupported("tokenauth in sasl.jaas.config")
+    return arguments | {"sasl_plain_username": options["username"], "sasl_plain_password": options["password"]}
+
+
+def _token_provider(settings: Mapping[str, str], options: Mapping[str, str]) -> object:
+    # The base class is in kafka.net.sasl.oauth since 3.0, in kafka.sasl.oauth since 2.1, and before in kafka.oauth.
+    package = "kafka.net.sasl" if find_spec("kafka.net") else "kafka.sasl" if find_spec("kafka.sasl") else "kafka"
+    base: Any = import_module(f"{package}.oauth").AbstractTokenProvider
+
+    class TokenProvider(base):  # type: ignore[misc]
+        def token(self) -> str:
+            return token_sources.TOKENS.get(settings, options)
+
+        def extensions(self) -> dict[str, str]:
+            return token_sources.extensions(settings, options)
+
+    return TokenProvider()
