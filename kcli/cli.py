@@ -94,7 +94,7 @@ SECTIONS = {
     },
 }
 COMMANDS = {name: summary for section in SECTIONS.values() for name, summary in section.items()}
-# These are described by `kcli --help`, which only names the others.
+# `kcli --help` describes these, and names as many others as fit.
 DAILY = (
     "topics",
     "produce",
@@ -103,6 +103,9 @@ DAILY = (
     "lag",
     "configs",
     "reassign",
+    "leader-election",
+    "perf produce",
+    "perf consume",
     "undo",
     "doctor",
     "cluster",
@@ -295,8 +298,16 @@ def _normalize(args: Sequence[str]) -> list[str]:
         return ["--version"]
     if not args or kafka_scripts.is_script_call() or "_KCLI_COMPLETE" in os.environ:
         return list(args)
-    words = guesses.in_own_words(args, {*COMMANDS, *ALIASES})
-    return [*words, "list"] if len(words) == 1 and words[0] in guesses.LISTS and sys.stdout.isatty() else words
+    return guesses.in_own_words(args, {*COMMANDS, *ALIASES}, _parses)
+
+
+def _parses(words: Sequence[str]) -> bool:
+    """Whether the command that the first word names knows all other words."""
+    from kcli.command_line.jopt_simple import KafkaCommand  # not for --help
+
+    command = _import_command(words[0])
+    context = click.Context(command, click.Context(cli, info_name="kcli", **cli.context_settings), info_name=words[0])
+    return isinstance(command, KafkaCommand) and command.knows_words(context, words[1:])
 
 
 def _current_folder_exists() -> bool:
@@ -383,13 +394,14 @@ def _report(failure: Failure, debug: bool) -> int:
 def _suggest_command(name: str, rest: Sequence[str]) -> str:
     """Suggest a command for one that does not exist, with the words that followed it."""
     from kcli.client.connection import properties  # only for a mistake
-    from kcli.command_line import old_names
+    from kcli.command_line import hints, old_names
     from kcli.text import shell_commands
 
-    if hint := guesses.WORD_HINTS[""].get(name):
+    if hint := hints.WORD_HINTS[""].get(name):
         return hint
     command = old_names.COMMON_GUESSES.get(name) or spelling.nearest(name, [*COMMANDS, *ALIASES])
     if command is None:
-        return "Try 'kcli --help'."
+        related = spelling.related(name, COMMANDS)
+        return f"See kcli {related} --help: {COMMANDS[related]}" if related else "Try 'kcli --help'."
     words = [*command.split(), *map(properties.hide_secrets, rest)]
     return f"Did you mean '{shell_commands.line(words)}'?"

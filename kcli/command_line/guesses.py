@@ -1,10 +1,17 @@
 """What users type who guess, or who know kcat, kcl, kafkactl or rpk, with what it means in kcli.
 
 A guess counts only where the line would otherwise be rejected. It is accepted if its meaning is clear. Otherwise, and
-if it would delete something, the error names the right line. Help and completion offer only kcli's own spellings.
+if it would delete something, the error names the right line (`hints`). Help and completion offer only kcli's own
+spellings. Prefer a new hint to a new translation.
+
+In a translation, {} or {0} is a value as it was typed, and {:TYPE} a value that one of VALUE_TYPES converts.
 """
 
-from collections.abc import Container, Mapping, Sequence
+import re
+from collections.abc import Callable, Container, Mapping, Sequence
+
+from kcli.command_line.conventions import ACTION_WORDS
+from kcli.errors import Usage
 
 # Other names of commands. kcat has a flag for each mode.
 COMMANDS = {
@@ -94,13 +101,13 @@ LINES = {
         for entity in _ENTITIES
     },
     "configs describe _ _": "configs describe {0} --only={1}",
-    "configs alter _ _ _": "configs alter {0} --add-config={1}={2}",
+    "configs alter _ _ _": "configs alter {0} --add-config={1}={2:list}",
     "configs unset _ _": "configs alter {0} --delete-config={1}",
     **{f"topics alter _ {option}": "configs alter {0} --add-config" for option in ("--config", "--set", "-c")},
-    "topics alter _ --retention _": "configs alter {0} --add-config=retention.ms={1}",
+    "topics alter _ --retention _": "configs alter {0} --add-config=retention.ms={1:retention}",
     # These are not among OPTIONS, because there they would choose topics to delete, too.
-    **{f"topics list {option} _": "topics list .*{0}.*" for option in ("--filter", "--grep", "--search")},
-    "topics list --prefix _": "topics list {0}.*",
+    **{f"topics list {option} _": "topics list .*(?:{0}).*" for option in ("--filter", "--grep", "--search")},
+    "topics list --prefix _": "topics list {0:prefix}.*",
     **{
         f"topics describe _ {option}": "topics describe {0}"
         for option in ("--partitions", "-p", "--config", "--configs", "-c")
@@ -108,7 +115,6 @@ LINES = {
     **{f"groups {action}": f"groups {action}" for action in ("list", "describe", "reset", "delete")},
     "groups _": "groups describe {0}",
     "groups reset _ _": "groups reset {0} --to={1}",
-    **dict.fromkeys(("reset offset _", "reset offsets _"), "groups reset --topic={0}"),
     "consume _ -f $": "consume {0} --follow",
     **{f"consume _ {option} _ -f $": f"{_TAIL} --follow" for option in ("--last", "--tail")},
     **dict.fromkeys(("tail _ -n _ -f", "tail _ -f -n _"), f"{_TAIL} --follow"),
@@ -121,13 +127,11 @@ LINES = {
     "head _": "consume {0} --head=10",
     **dict.fromkeys(("search _ _", "grep _ _"), "consume {0} --grep={1} --until=latest"),
 }
-# In a line with one of these, the word after the command is a name, even if it is one of PHRASES.
-ACTIONS = ("list", "describe", "create", "alter", "delete", "add", "remove", "reset-offsets", "delete-offsets")
 # Other programs take these before the command.
 LEADING_OPTIONS = ("-b", "--bootstrap-server", "--brokers", "--context")
 # What these commands do with a single plain word that is no action.
 DEFAULT_ACTIONS = dict.fromkeys(("topics", "configs", "consumer-groups"), "describe")
-# On a terminal, these list if nothing follows them.
+# Without an action, these commands list, or describe if an option needs that.
 LISTS = ("topics", "groups", "consumer-groups", "share-groups", "streams-groups", "acls", "schemas", "context")
 # The option for plain words like retention.ms=1h, by command and action.
 PAIR_OPTIONS = {("configs", "alter"): "--add-config", ("topics", "create"): "--config"}
@@ -162,7 +166,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
             for plural in ("", "s")
         },
         **dict.fromkeys(("--print-headers", "--show-headers", "--with-headers", "--headers"), _PRINT.format("headers")),
-        **dict.fromkeys(_KEY_SEPARATOR, _PRINT.format("key") + " --formatter-property=key.separator={}"),
+        **dict.fromkeys(_KEY_SEPARATOR, _PRINT.format("key") + " --formatter-property=key.separator={:separator}"),
         **dict.fromkeys(
             ("-v", "--verbose", "--meta", "--metadata"),
             " ".join(map(_PRINT.format, ("timestamp", "partition", "offset", "headers", "key"))),
@@ -180,7 +184,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "-i": "--ignore-case",
     },
     "console-producer": {
-        **dict.fromkeys(_KEY_SEPARATOR, _PARSE_KEY + " --reader-property=key.separator={}"),
+        **dict.fromkeys(_KEY_SEPARATOR, _PARSE_KEY + " --reader-property=key.separator={:separator}"),
         **dict.fromkeys(("-v", "-m", "--message"), "--value={}"),
         **dict.fromkeys(("--tombstone", "--null-value", "--delete"), "--null"),
         **dict.fromkeys(("-z", "--compression", "--codec"), "--compression-codec={}"),
@@ -194,7 +198,6 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("-r", "--rf", "--replicas", "--replication"), "--replication-factor={}"),
         **dict.fromkeys(("--partition", "--num-partitions"), "--partitions={}"),
         **dict.fromkeys(("-c", "--configs", "--topic-config"), "--config={}"),
-        **dict.fromkeys(("--retention", "--retention-ms"), "--config=retention.ms={}"),
         **dict.fromkeys(("--compact", "--compacted"), "--config=cleanup.policy=compact"),
         **dict.fromkeys(("-l", "-v", "--long", "--size", "--verbose", "--detailed", "--details"), "--sizes"),
         **dict.fromkeys(("--wide", "--offsets", "--count"), "--sizes"),
@@ -204,6 +207,8 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("--min-isr", "--min-insync-replicas"), "--config=min.insync.replicas={}"),
         "--name": "--topic={}",
         "--force": "--yes",
+        "--retention": "--config=retention.ms={:retention}",
+        "--retention-ms": "--config=retention.ms={}",
         "--retention-bytes": "--config=retention.bytes={}",
         "--cleanup-policy": "--config=cleanup.policy={}",
         "--unavailable": "--unavailable-partitions",
@@ -212,7 +217,7 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("-c", "--set", "--add", "--config"), "--add-config={}"),
         **dict.fromkeys(("--unset", "--delete", "--remove"), "--delete-config={}"),
         **dict.fromkeys(("-a", "--defaults", "--include-defaults"), "--all"),
-        "--retention": "--add-config=retention.ms={}",
+        "--retention": "--add-config=retention.ms={:retention}",
     },
     "lag": {
         **dict.fromkeys(("-w", "-f", "--follow"), "--watch"),
@@ -235,51 +240,38 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
     },
 }
 
-_ALTER_CONFIGS = "To change configs: kcli configs alter TOPIC --add-config NAME=VALUE"
-# Advice for options that are not accepted, because they have several meanings, or there is no such option.
-OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
-    "console-consumer": {
-        **dict.fromkeys(("--latest", "--newest-first", "--reverse"), "For the latest records: --newest N"),
-        **dict.fromkeys(("-r", "--regex"), "For topics: --include REGEX. For keys: --key-regex REGEX."),
-        **dict.fromkeys(("--pretty", "--pretty-print"), "To indent JSON values, pipe them into jq."),
-        "--raw": "Values are printed as they are. To skip decoding by a schema: --value-format bytes",
-        "--value": "To search values: --grep TEXT",
-    },
-    "console-producer": {
-        **dict.fromkeys(
-            ("-f", "-l", "--from-file"),
-            "For one record per line: < FILE. For the whole file as one record: --file FILE.",
-        ),
-        "--timestamp": 'Set the timestamp with --input json: {"timestamp": 1769860800000, "value": "a"}',
-    },
-    "topics": {"--set": _ALTER_CONFIGS, "--add-config": _ALTER_CONFIGS, "-f": "To skip the prompt: --yes"},
-    "delete-records": {"--all": "For all records: --before latest"},
-    "consumer-groups": {"--to": "Run: kcli groups reset GROUP --to earliest"},
-    "groups": dict.fromkeys(("-t", "--topic"), "For the groups of a topic: kcli lag -t TOPIC"),
-    "groups reset": dict.fromkeys(("-p", "--partition", "--partitions"), "Add partitions to the topic: -t orders:0,1"),
-}
-_EMPTY_TOPIC = "To delete all records: kcli delete-records TOPIC --before latest"
-# Advice for words that are no command, or no action of a command.
-WORD_HINTS: Mapping[str, Mapping[str, str]] = {
-    "": {
-        **dict.fromkeys(("purge", "empty", "truncate"), _EMPTY_TOPIC),
-        **dict.fromkeys(("search", "grep", "find"), "To search: kcli consume TOPIC --grep TEXT --until latest"),
-        **dict.fromkeys(("tail", "head"), "Run: kcli consume TOPIC --last 10, or kcli consume TOPIC --follow"),
-        **dict.fromkeys(("reset", "rewind", "seek"), "To reset a group: kcli groups reset GROUP --to -1h"),
-        **dict.fromkeys(("delete", "rm"), "Run: kcli topics delete NAME, or kcli groups delete NAME"),
-    },
-    "topics": {
-        **dict.fromkeys(("purge", "empty", "truncate", "clear", "trim", "trim-prefix"), _EMPTY_TOPIC),
-        **dict.fromkeys(
-            ("copy", "clone", "rename"), "To copy a topic: kcli copy --topic TOPIC --to-topic NEW --create"
-        ),
-    },
-    "configs": {"unset": "Run: kcli configs alter TOPIC --delete-config NAME"},
+_PLACEHOLDER = re.compile(r"\{(\d?)(?::(\w+))?\}")
+_ESCAPE = re.compile(r"\\([nrt]|x[0-7][0-9a-fA-F])")
+_ESCAPED_LETTERS = {"n": "\n", "r": "\r", "t": "\t"}
+
+
+def _separator(text: str) -> str:
+    r"""As in kcat, \t, \n, \r and \x1f stand for their characters."""
+    return _ESCAPE.sub(lambda match: _ESCAPED_LETTERS.get(match[1]) or chr(int(match[1][1:], 16)), text)
+
+
+def _retention(text: str) -> str:
+    """A duration for an option whose name has no unit. Raises Usage for a bare number: a wrong unit loses records."""
+    if text.strip().lstrip("+").isdigit():
+        raise Usage(f"--retention {text} has no unit", "Add one, as in 500ms, 12h or 7d. For no limit, write -1.")
+    return text
+
+
+VALUE_TYPES: Mapping[str, Callable[[str], str]] = {
+    "separator": _separator,
+    "retention": _retention,
+    # In --add-config, a comma outside brackets separates configs.
+    "list": lambda text: f"[{text}]" if "," in text and not text.startswith("[") else text,
+    "prefix": lambda text: re.sub(r"(?<!\\)\.(?![*+])", r"\\.", text),
 }
 
 
-def in_own_words(args: Sequence[str], commands: Container[str]) -> list[str]:
-    """A command line whose first words are kcli's, if they were guesses. `commands` has the names that exist."""
+def in_own_words(args: Sequence[str], commands: Container[str], parses: Callable[[Sequence[str]], bool]) -> list[str]:
+    """A command line whose first words are kcli's, if they were guesses. Raises Usage.
+
+    commands  the names that exist
+    parses    whether a command's parser knows all words of a line
+    """
     words = [*args]
     leading: list[str] = []
     while words[1:] and words[0].partition("=")[0] in LEADING_OPTIONS:
@@ -297,17 +289,38 @@ def in_own_words(args: Sequence[str], commands: Container[str]) -> list[str]:
     if words[0] not in commands and words[0] in COMMANDS:
         words[:1] = COMMANDS[words[0]].split()
     phrases = PHRASES.get(words[0], {})
-    if words[1:] and not any(word.lstrip("-") in ACTIONS for word in words[2:]):
-        phrase = phrases.get(words[1]) or phrases.get(VERBS.get(words[1], ""))
-        words[:2] = phrase.format(words[1]).split() if phrase else words[:2]
+    if words[1:] and (phrase := phrases.get(words[1]) or phrases.get(VERBS.get(words[1], ""))):
+        beginning = filled(phrase, words[1])
+        # `topics consume --describe` is about a topic named consume. Only the parser can tell an action from a value.
+        may_have_action = any(word.lstrip("-") in ACTION_WORDS for word in words[2:])
+        if beginning != words[:2] and not (may_have_action and parses(words)):
+            words[:2] = beginning
+    if words[:2] in (["reset", "offset"], ["reset", "offsets"]) and _has_name(words[2:]):
+        words = _reset_offsets(words[2], words[3:])
     words = next(filter(None, (_rewritten(words, line) for line in LINES if line.startswith(words[0]))), words)
     return [*words, *leading] if words[0] in commands or not leading else [*args]
 
 
-def option_words(command: str, spelled: str) -> list[str] | None:
-    """The words for which an option of a command stands; None if it is no known guess."""
-    replacement = OPTIONS.get(command, {}).get(spelled, OPTIONS["*"].get(spelled))
-    return None if replacement is None else replacement.split()
+def option_translation(command: str, spelled: str) -> str | None:
+    """The words for which an option of a command stands, with their placeholders; None if it is no known guess."""
+    return OPTIONS.get(command, {}).get(spelled, OPTIONS["*"].get(spelled))
+
+
+def filled(translation: str, *values: str) -> list[str]:
+    """The words of a translation, with the values in place of its placeholders. Raises Usage."""
+
+    def convert(placeholder: re.Match[str]) -> str:
+        value = values[int(placeholder[1] or 0)]
+        return VALUE_TYPES[placeholder[2]](value) if placeholder[2] else value
+
+    return [_PLACEHOLDER.sub(convert, word) for word in translation.split()]
+
+
+def _reset_offsets(name: str, options: Sequence[str]) -> list[str]:
+    """In kafkactl's `reset offset GROUP`, only --execute commits. Beside an option for the group, `name` is a topic."""
+    if any(word.partition("=")[0] in ("-g", "--group", "-group") for word in options):
+        return ["groups", "reset", f"--topic={name}", *options]
+    return ["groups", "reset", f"--group={name}", *options, *([] if "--execute" in options else ["--dry-run"])]
 
 
 def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
@@ -321,7 +334,7 @@ def _rewritten(words: Sequence[str], line: str) -> list[str] | None:
     if not all(_has_name([word]) if expected == "_" else word == expected for expected, word in pairs):
         return None
     names = [word for expected, word in pairs if expected == "_"]
-    return [*(word.format(*names) for word in LINES[line].split()), *rest]
+    return [*filled(LINES[line], *names), *rest]
 
 
 def _has_name(words: Sequence[str]) -> bool:

@@ -2,7 +2,7 @@
 
 import inspect
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
 from typing import NamedTuple
 
@@ -21,10 +21,11 @@ CONNECTION_OPTIONS = (
 GENERAL_OPTIONS = ("explain", "debug", "version", "help", "help-all")
 # A command with no more options of its own than this has only main options.
 FEW_OPTIONS = 10
+FEW_OPTIONS_OF_ACTION = 6
 # A longer list of choices stands in the description of its option.
 MAX_CHOICES_WIDTH = 48
 # How the usage line calls the value of a main option, if not by the option's name.
-MAIN_OPTION_NAMES = {"files": "FILE", "from-context": "CONTEXT"}
+MAIN_OPTION_NAMES = {"files": "FILE", "from-context": "CONTEXT", "reassignment-json-file": "PLAN"}
 OPTION_IN_EXAMPLE = re.compile(r"(?<!\S)--?[A-Za-z][\w.-]*")
 
 
@@ -69,19 +70,46 @@ class HelpPage(NamedTuple):
 
 def help_page(ctx: click.Context) -> HelpPage:
     """The help of the context's command. Its main options are those that it requires or that its examples use."""
-    command = ctx.command
-    examples = [_example(line) for line in getattr(command, "examples", "").strip().splitlines()]
-    used = {word for example in examples for word in OPTION_IN_EXAMPLE.findall(example.command)}
-    options = [option._replace(kind=Kind.MAIN) if _is_used(option, used) else option for option in _options(ctx)]
-    if sum(option.kind in (Kind.MAIN, Kind.RARE) for option in options) <= FEW_OPTIONS:
-        options = [option._replace(kind=Kind.MAIN) if option.kind is Kind.RARE else option for option in options]
+    examples = _examples(ctx)
     return HelpPage(
-        usage=_usage(ctx),
-        paragraphs=[" ".join(text.split()) for text in inspect.cleandoc(command.help or "").split("\n\n")],
+        usage=_usage(ctx, "ACTION" if actions(ctx)[1:] else None, main_option(ctx)),
+        paragraphs=[" ".join(text.split()) for text in inspect.cleandoc(ctx.command.help or "").split("\n\n")],
         examples=examples,
         subcommands=subcommands(ctx),
-        options=options,
+        options=_with_main_options(_options(ctx, main_option(ctx)), examples, FEW_OPTIONS),
     )
+
+
+def action_page(ctx: click.Context, action: str) -> HelpPage:
+    """The help of one action of the context's command, with only the examples and options that concern the action."""
+    by_spelling = options_by_spelling(ctx)
+    names = conventions.MAIN_OPTIONS_OF_ACTIONS.get((short_forms.command_name(ctx), action))
+    main = by_spelling[names[0]] if names else main_option(ctx)
+    if main and not short_forms.takes_option(ctx, action, _long_name(main)):
+        main = None
+    examples = [example for example in _examples(ctx) if {action, f"--{action}"} & {*example.command.split()}]
+    options = [
+        option
+        for option in _options(ctx, main)
+        if option.kind is not Kind.ACTION
+        and all(short_forms.takes_option(ctx, action, name[2:]) for name in option.spellings)
+    ]
+    return HelpPage(
+        usage=_usage(ctx, action, main),
+        paragraphs=[str(by_spelling[f"--{action}"].help)],
+        examples=examples,
+        subcommands={},
+        options=_with_main_options(options, examples, FEW_OPTIONS_OF_ACTION),
+    )
+
+
+def _with_main_options(options: Iterable[OptionHelp], examples: Iterable[Example], few: int) -> list[OptionHelp]:
+    """The options, of which those in the examples have become main options; all have, if there are only `few`."""
+    used = {word for example in examples for word in OPTION_IN_EXAMPLE.findall(example.command)}
+    options = [option._replace(kind=Kind.MAIN) if _is_used(option, used) else option for option in options]
+    if sum(option.kind in (Kind.MAIN, Kind.RARE) for option in options) > few:
+        return options
+    return [option._replace(kind=Kind.MAIN) if option.kind is Kind.RARE else option for option in options]
 
 
 def subcommands(ctx: click.Context) -> Mapping[str, click.Command]:
@@ -121,24 +149,23 @@ def options_by_spelling(ctx: click.Context) -> dict[str, click.Option]:
     return by_spelling
 
 
-def _usage(ctx: click.Context) -> str:
+def _usage(ctx: click.Context, action: str | None, main: click.Option | None) -> str:
     if isinstance(ctx.command, click.Group):
         return f"{ctx.command_path} COMMAND [OPTIONS]"
     words = [piece for param in ctx.command.params for piece in param.get_usage_pieces(ctx)]
-    if option := main_option(ctx):
-        name = MAIN_OPTION_NAMES.get(_long_name(option)) or _long_name(option).upper()
-        words.append(f"[{name}...]" if option.multiple else f"[{name}]")
-    return " ".join([ctx.command_path, *(["ACTION"] if actions(ctx)[1:] else []), *words, "[OPTIONS]"])
+    if main:
+        name = MAIN_OPTION_NAMES.get(_long_name(main)) or _long_name(main).upper()
+        words.append(f"[{name}...]" if main.multiple else f"[{name}]")
+    return " ".join([ctx.command_path, *([action] if action else []), *words, "[OPTIONS]"])
 
 
-def _example(line: str) -> Example:
-    command, _, comment = line.strip().partition("  # ")
-    return Example(command.rstrip(), comment)
+def _examples(ctx: click.Context) -> list[Example]:
+    lines = (line.strip().partition("  # ") for line in getattr(ctx.command, "examples", "").strip().splitlines())
+    return [Example(command.rstrip(), comment) for command, _, comment in lines]
 
 
-def _options(ctx: click.Context) -> Iterator[OptionHelp]:
+def _options(ctx: click.Context, main: click.Option | None) -> Iterator[OptionHelp]:
     by_spelling = options_by_spelling(ctx)
-    main = main_option(ctx)
     for option in dict.fromkeys(by_spelling.values()):
         spellings = [spelling for spelling, other in by_spelling.items() if other is option]
         spellings.sort(key=lambda spelling: spelling.startswith("--"))

@@ -3,11 +3,12 @@
 import shutil
 import sys
 from collections.abc import Mapping, Sequence
+from itertools import chain
 
 import click
 
-from kcli.command_line.conventions import ALIASES
-from kcli.command_line.help_page import Example, HelpPage, Kind, OptionHelp, help_page, summary
+from kcli.command_line.conventions import ALIASES, NESTED_COMMANDS
+from kcli.command_line.help_page import Example, HelpPage, Kind, OptionHelp, action_page, help_page, summary
 from kcli.text.wrapping import wrap_command, wrap_sentence
 
 PROGRAM_USAGE = "Usage: kcli COMMAND [OPTIONS]"
@@ -16,6 +17,8 @@ MIN_COLUMNS = 50
 MAX_COLUMNS = 110
 # A longer name of an option gets a line of its own, above its description.
 MAX_NAME_WIDTH = 26
+# The help of `kcli` has so many lines for the names of the commands that it does not describe.
+OTHER_COMMANDS_LINES = 5
 # These stand for all options of the connection in the short help.
 MAIN_CONNECTION_OPTIONS = ("--bootstrap-server", "--context", "--command-config")
 
@@ -26,19 +29,33 @@ def help_columns() -> int:
 
 
 def program_overview(summary_text: str, summaries: Mapping[str, str], daily: Sequence[str]) -> str:
-    """The help of `kcli` for one screen: the daily commands with their summaries, and the names of the others."""
+    """The help of `kcli` for one screen: the daily commands with their summaries, and the names of some others."""
     columns = help_columns()
-    described = [ALIASES.get(name, name) for name in daily]
-    aliases = [alias for alias in ALIASES if alias not in daily]
-    others = ", ".join(name for name in (*aliases, *summaries) if name not in described)
+    nested = {f"{group} {word}": command for group, words in NESTED_COMMANDS.items() for word, command in words.items()}
+    commands = {name: (ALIASES | nested).get(name, name) for name in daily}
+    definitions = [
+        (name, f"{summaries[command].removesuffix('.')} ({command})." if name in nested else summaries[command])
+        for name, command in commands.items()
+    ]
+    others = [name for name in (*ALIASES, *summaries) if name not in daily and name not in commands.values()]
     lines = [
         *wrap_sentence(f"{PROGRAM_USAGE}    {summary_text}", columns),
-        *definition_lines([(name, summaries[ALIASES.get(name, name)]) for name in daily], columns),
+        *definition_lines(definitions, columns),
         "",
-        *wrap_sentence(f"Also: {others}", columns),
-        *wrap_sentence("Examples: kcli COMMAND --help. Descriptions: kcli --help-all.", columns),
+        *_other_commands(others, columns),
+        *wrap_sentence("Examples: kcli COMMAND --help. All commands: kcli --help-all.", columns),
     ]
     return "\n".join(lines)
+
+
+def _other_commands(names: Sequence[str], columns: int) -> list[str]:
+    """As many of the names as fit into their lines, and the number of the rest."""
+    for count in range(len(names), -1, -1):
+        rest = f" and {len(names) - count} more" if names[count:] else ""
+        lines = wrap_sentence(f"Also: {', '.join(names[:count])}{rest}", columns)
+        if len(lines) <= OTHER_COMMANDS_LINES:
+            break
+    return lines
 
 
 def program_help(ctx: click.Context, sections: Mapping[str, Mapping[str, str]]) -> str:
@@ -60,12 +77,13 @@ def program_help(ctx: click.Context, sections: Mapping[str, Mapping[str, str]]) 
     return "\n\n".join(map("\n".join, blocks))
 
 
-def command_help(ctx: click.Context, *, complete: bool) -> str:
-    """The help of the context's command, without a line break at its end.
+def command_help(ctx: click.Context, action: str | None = None, *, complete: bool) -> str:
+    """The help of the context's command or of one of its actions, without a line break at its end.
 
+    A command with several actions describes its options only in the help of each action, and in the complete help.
     If the short help is longer than the terminal, its examples come last, where they stay on the screen.
     """
-    page = help_page(ctx)
+    page = help_page(ctx) if action is None else action_page(ctx, action)
     columns = help_columns()
     first_paragraph, *details = (wrap_sentence(paragraph, columns) for paragraph in page.paragraphs)
     commands = [(name, summary(command)) for name, command in page.subcommands.items()]
@@ -75,13 +93,19 @@ def command_help(ctx: click.Context, *, complete: bool) -> str:
         examples,
         _option_section(page, Kind.ACTION, columns),
         _section("Commands", definition_lines(commands, columns)),
-        _option_section(page, Kind.MAIN, columns),
     ]
     if complete:
-        blocks += [_option_section(page, kind, columns) for kind in (Kind.RARE, Kind.CONNECTION, Kind.GENERAL)]
+        blocks += [_option_section(page, kind, columns) for kind in Kind if kind is not Kind.ACTION]
         blocks += details
     else:
-        blocks += [*details, _other_options(page, columns)]
+        if len(page.options_of(Kind.ACTION)) > 1:
+            options = page.options_of(Kind.MAIN) + page.options_of(Kind.RARE)
+            advice = f"{ctx.command_path} ACTION --help describes an action, and --help-all all options."
+            blocks += [[*chain(*details)], _option_names(page, Kind.MAIN, options, advice, columns)]
+        else:
+            options = page.options_of(Kind.RARE)
+            ending = _option_names(page, Kind.RARE, options, "--help-all describes all options.", columns)
+            blocks += [_option_section(page, Kind.MAIN, columns), *details, ending]
         height = sum(len(lines) + 1 for lines in blocks if lines)
         if sys.stdout.isatty() and height > shutil.get_terminal_size().lines:
             blocks.append(blocks.pop(blocks.index(examples)))
@@ -127,21 +151,17 @@ def _example_lines(examples: Sequence[Example], columns: int) -> list[str]:
     return lines
 
 
-def _other_options(page: HelpPage, columns: int) -> list[str]:
+def _option_names(page: HelpPage, kind: Kind, options: Sequence[OptionHelp], advice: str, columns: int) -> list[str]:
     """The end of the short help: the names of the options that it does not describe."""
     connection = [
         "/".join(option.spellings)
         for option in page.options_of(Kind.CONNECTION)
         if _long_spelling(option) in MAIN_CONNECTION_OPTIONS
     ]
-    rare = [_long_spelling(option) for option in page.options_of(Kind.RARE)]
-    sentences = [
-        f"{kind.value}: {', '.join(names)}"
-        for kind, names in ((Kind.RARE, rare), (Kind.CONNECTION, connection))
-        if names
-    ]
+    sections = {kind: [_long_spelling(option) for option in options], Kind.CONNECTION: connection}
+    sentences = [f"{section.value}: {', '.join(names)}" for section, names in sections.items() if names]
     if sentences:
-        sentences.append("--help-all describes all options.")
+        sentences.append(advice)
     return [line for sentence in sentences for line in wrap_sentence(sentence, columns, INDENT)]
 
 

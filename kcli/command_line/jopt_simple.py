@@ -9,7 +9,7 @@ standard output with exit code 0 and shows examples, where most Kafka tools prin
 
 import os
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -41,6 +41,10 @@ DRY_RUN = "kcli.dry_run"
 YES = "kcli.yes"
 # The key for whether the line has a short form.
 SHORT_FORM = "kcli.short_form"
+# The key for the action of a line that has exactly one, as it was typed: create or --create.
+ACTION = "kcli.action"
+# The options that print a text in place of running the command.
+PRINTING_OPTIONS = ("help", "help-all", "version")
 EXPLAIN_HELP = "If authorization fails, print the commands that add the missing ACLs."
 
 
@@ -168,6 +172,8 @@ class KafkaCommand(click.Command):
     """Kafka's syntax, for a command (`Tool`) or a group of commands (`ToolGroup`).
 
     actions        flags of which exactly one must be given; the body gets its name as `action`
+    options_by_action
+                   for the help: the options of each action, without those that all actions take
     joint          the text before the last action, where Kafka's tool lists them
     check          checks the usage rules before values are converted; raises Usage
     envelope       the prefix of failures in Kafka's tool; such failures are printed on standard output
@@ -183,6 +189,7 @@ class KafkaCommand(click.Command):
         self,
         *args: Any,
         actions: Mapping[str, str] | None = None,
+        options_by_action: Mapping[str, Collection[str]] | None = None,
         joint: str = " or ",
         check: Callable[[Given], None] | None = None,
         envelope: str | None = None,
@@ -195,6 +202,7 @@ class KafkaCommand(click.Command):
         **rest: Any,
     ) -> None:
         self.actions = dict(actions or {})
+        self.options_by_action = options_by_action or {}
         self.check = check
         self.envelope = envelope
         self.joint = joint
@@ -229,9 +237,11 @@ class KafkaCommand(click.Command):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         given = Given()
         try:
-            if self.purpose and not args:
-                raise Usage(self.purpose, self._suggest_list(ctx))
             normalized = self._normalize(ctx, args, given)
+            normalized += self._default_action(ctx, args, given)
+            if self.purpose and not args and not normalized:
+                raise Usage(self.purpose, self._suggest_list(ctx))
+            self._remember_action(ctx, given)
             if given.action_words or given.has_short_form or ctx.info_name in conventions.ALIASES:
                 ctx.meta[SHORT_FORM] = True
             if given.has("help") or given.has("help-all"):
@@ -244,6 +254,7 @@ class KafkaCommand(click.Command):
             except click.BadParameter as error:
                 raise self._invalid_value(error, given) from error
         except Failure as failure:
+            self._remember_action(ctx, given)
             if failure.command:
                 suggestions.remember_cluster(given.values)
             has_kafkas_syntax = self.purpose and args and args[0][:2] == "--" and ctx.info_name == self.name
@@ -266,6 +277,31 @@ class KafkaCommand(click.Command):
 
     def get_help(self, ctx: click.Context) -> str:
         return _help_text(ctx, complete=False)
+
+    def knows_words(self, ctx: click.Context, args: Sequence[str]) -> bool:
+        """Whether each word is an action, an option, its value or the main object. No usage rule is checked."""
+        try:
+            with ctx.scope():
+                self._normalize(ctx, args, Given())
+        except Failure:
+            return False
+        return not isinstance(self, click.Group)
+
+    def _remember_action(self, ctx: click.Context, given: Given) -> None:
+        if len(actions := [*filter(given.has, self.options_by_action)]) == 1:
+            ctx.meta[ACTION] = actions[0] if actions[0] in given.action_words else f"--{actions[0]}"
+
+    def _default_action(self, ctx: click.Context, args: Sequence[str], given: Given) -> list[str]:
+        """The flag of the default action, if the line needs and has one."""
+        if not self.options_by_action or any(map(given.has, (*self.options_by_action, *PRINTING_OPTIONS))):
+            return []
+        from kcli.command_line import short_forms
+
+        if (action := short_forms.default_action(ctx, args, given.names())) is None:
+            return []
+        given.add(action, "")
+        given.action_words.append(action)
+        return [f"--{action}"]
 
     def _suggest_list(self, ctx: click.Context) -> str | None:
         """Advice for a call without arguments, which Kafka's tools refuse."""
@@ -293,7 +329,9 @@ class KafkaCommand(click.Command):
         """Add to a failure what this tool prints with it: the prefix, and the advice to read the help."""
         suggestions.complete_advice(failure)
         if isinstance(failure, Usage):
-            failure.advice = failure.advice or f"Try '{ctx.command_path} --help'."
+            has_action_word = ctx.meta.get(ACTION) in self.options_by_action
+            path = f"{ctx.command_path} {ctx.meta[ACTION]}" if has_action_word else ctx.command_path
+            failure.advice = failure.advice or f"Try '{path} --help'."
         elif self.envelope and failure.framed and not (SHORT_FORM in ctx.meta and sys.stdout.isatty()):
             failure.message = f"{self.envelope}{failure.message}"
             failure.stdout = output == "text"
@@ -408,7 +446,7 @@ class KafkaCommand(click.Command):
             return f"{word} must come before all options."
         if self.actions and not any(map(given.has, self.actions)):
             actions = [*self.actions, *subcommands]
-            return spelling.did_you_mean(word, actions) or f"Specify an action first: {', '.join(self.actions)}."
+            return spelling.did_you_mean(word, actions) or f"Specify an action first: {', '.join(actions)}."
         subject = next((name for name in ("topic", "group") if f"--{name}" in by_spelling), None)
         return f"Did you mean --{subject} {word}?" if subject and not given.has(subject) else None
 
@@ -488,13 +526,24 @@ class ToolGroup(KafkaCommand, click.Group):
 
     command_class = Tool
 
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if "list" in self.commands and not any(word in self.commands for word in args):
+            from kcli.command_line import short_forms
+
+            is_for_list = not args or (args[0].startswith("-") and args[0] not in self._options_by_spelling(ctx))
+            if is_for_list and short_forms.may_omit_action(ctx, args):
+                args = ["list", *args]
+        return super().parse_args(ctx, args)
+
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         if self.get_command(ctx, args[0]) is None:
+            from kcli.command_line import short_forms
+
             known = self.list_commands(ctx)
-            advice = spelling.did_you_mean(args[0], known) or f"Choose from {', '.join(known)}."
-            raise Usage(f"{ctx.command_path} has no command '{args[0]}'", advice)
+            advice = short_forms.explain_word(ctx, args[0]) or spelling.did_you_mean(args[0], known)
+            raise Usage(f"{ctx.command_path} has no command '{args[0]}'", advice or f"Choose from {', '.join(known)}.")
         return super().resolve_command(ctx, args)
 
 
@@ -606,7 +655,8 @@ def _help_text(ctx: click.Context, *, complete: bool) -> str:
     # Most calls need no help.
     from kcli.command_line import help_text
 
-    return help_text.command_help(ctx, complete=complete)
+    action = ctx.meta[ACTION].removeprefix("--") if ACTION in ctx.meta else None
+    return help_text.command_help(ctx, action, complete=complete)
 
 
 def _explain_option() -> click.Option:

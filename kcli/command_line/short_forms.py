@@ -2,11 +2,12 @@
 
 import re
 import shlex
+import sys
 from collections.abc import Collection, Container, Mapping, Sequence
 
 import click
 
-from kcli.command_line import conventions, guesses
+from kcli.command_line import conventions, guesses, hints
 from kcli.command_line.kafka_scripts import is_script_call
 from kcli.errors import Usage
 from kcli.printing import print_message
@@ -53,15 +54,16 @@ def long_form(
     is_address = spelled == "--brokers" and not BROKER_IDS.fullmatch(next_value)
     if not is_address and (option := short_option(spelled, by_spelling)):
         return [f"{option}{equals}{value}"]
-    guessed = None if is_script_call() else guesses.option_words(command_name(ctx), spelled)
-    if guessed is not None and all(word == "--yes" or word.partition("=")[0] in by_spelling for word in guessed):
-        if not any("{}" in word for word in guessed):
+    translation = None if is_script_call() else guesses.option_translation(command_name(ctx), spelled)
+    if translation is not None and all(
+        word == "--yes" or word.partition("=")[0] in by_spelling for word in translation.split()
+    ):
+        if "{" not in translation:
             # With a value, such as -y=false, it may mean the opposite.
-            return None if equals else guessed
+            return None if equals else translation.split()
         if not (equals or rest):
             raise Usage(f"Option {spelled.lstrip('-')} requires an argument")
-        value = value if equals else rest.pop(0)
-        return [word.replace("{}", value) for word in guessed]
+        return guesses.filled(translation, value if equals else rest.pop(0))
     old_spellings = conventions.OLD_SPELLINGS.get(command_name(ctx), {})
     if spelled not in old_spellings:
         return None
@@ -89,17 +91,50 @@ def prints_json(output: click.Option | None) -> bool:
 
 def explain_missing_option(ctx: click.Context, spelled: str, options: Container[str]) -> str | None:
     """Advice for an option of the conventions, or of other programs, that a command lacks."""
-    if hint := guesses.OPTION_HINTS.get(command_name(ctx), {}).get(spelled):
+    if hint := hints.OPTION_HINTS.get(command_name(ctx), {}).get(spelled):
         return hint
     if spelled == "--dry-run":
         return f"This command has no dry run. {conventions.NOTHING_CHANGED}"
     if spelled not in conventions.SHORT_OPTIONS:
-        return None
+        return _explain_client_config(ctx, spelled) if "--command-property" in options else None
     name = conventions.SHORT_OPTIONS[spelled][0]
     advice = f"{spelled} is short for {name}, which this command does not have."
     if spelled == "-o" and "--output" in options:
         return f"{advice} For JSON, write {conventions.JSON}."
     return advice
+
+
+def _explain_client_config(ctx: click.Context, spelled: str) -> str | None:
+    """Advice for an option such as --linger-ms of a producer or consumer."""
+    from kcli.client.pipeline import known_settings
+
+    configs = {"producer": known_settings.PRODUCERS, "consumer": known_settings.CONSUMERS}
+    name = spelled.lstrip("-").replace("-", ".")
+    if any(name in configs.get(word, ()) for word in command_name(ctx).split("-")):
+        return f"{name} is a client config: --command-property {name}=VALUE"
+    return None
+
+
+def takes_option(ctx: click.Context, action: str, name: str) -> bool:
+    """Whether an option, named without dashes, is of use with an action of the context's command."""
+    options_by_action = getattr(ctx.command, "options_by_action", {})
+    owners = [owner for owner, names in options_by_action.items() if name == owner or name in names]
+    return not owners or action in owners
+
+
+def default_action(ctx: click.Context, args: Sequence[str], typed: Collection[str]) -> str | None:
+    """The first action that only reads and that takes all typed options; None if the line must name its action."""
+    actions = [action for action in ("list", "describe") if action in getattr(ctx.command, "options_by_action", ())]
+    fitting = (action for action in actions if all(takes_option(ctx, action, name) for name in typed))
+    return next(fitting, None) if may_omit_action(ctx, args) else None
+
+
+def may_omit_action(ctx: click.Context, args: Sequence[str]) -> bool:
+    """Whether a command has a default action for this line. In a pipe, a line that Kafka's tool rejects has none."""
+    has_kafkas_syntax = not args or any(word.partition("=")[0].lstrip("-") == "bootstrap-server" for word in args)
+    return (
+        command_name(ctx) in guesses.LISTS and not is_script_call() and (sys.stdout.isatty() or not has_kafkas_syntax)
+    )
 
 
 def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list[click.Option]:
@@ -179,7 +214,7 @@ def action_values(ctx: click.Context) -> list[str]:
 
 def explain_word(ctx: click.Context, word: str) -> str | None:
     """Advice for a plain word that is an action in other programs."""
-    return guesses.WORD_HINTS.get(command_name(ctx), {}).get(word)
+    return hints.WORD_HINTS.get(command_name(ctx), {}).get(word)
 
 
 def _is_name_without_action(ctx: click.Context, words: Sequence[str], actions: Sequence[str]) -> bool:

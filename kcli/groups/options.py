@@ -13,14 +13,21 @@ from kcli.groups.plan.resets import ScenarioOptions
 # --describe shows one of these.
 VIEWS = ("members", "offsets", "state")
 STREAMS_VIEWS = (*VIEWS, "topology")
-ACTIONS_OF_OPTIONS = {
-    "members": ("describe",),
-    "offsets": ("describe",),
-    "state": ("describe", "list"),
-    "topology": ("describe",),
-    "verbose": ("describe",),
-    "type": ("list",),
-}
+_GROUPS = {"group", "all-groups"}
+_TOPICS = {"topic", "input-topic", "all-input-topics"}
+_CHANGE = {"dry-run", "yes"}
+OPTIONS_BY_ACTION = {
+    "describe": {*_GROUPS, *STREAMS_VIEWS, "verbose"},
+    "list": {"state", "type"},
+    "delete": {*_GROUPS, *_CHANGE, "delete-all-internal-topics"},
+    "reset-offsets": {
+        *_GROUPS, *_TOPICS, *_CHANGE, "all-topics", "execute", "export", "to-offset", "to-datetime", "by-duration",
+        "to-earliest", "to-latest", "to-current", "shift-by", "from-file", "delete-internal-topic",
+        "delete-all-internal-topics",
+    },
+    "delete-offsets": {"group", *_TOPICS, *_CHANGE},
+    "validate-regex": set(),
+}  # fmt: skip
 
 
 class GroupsRequest(NamedTuple):
@@ -121,11 +128,13 @@ def check_describe(given: Given, views: Collection[str] = VIEWS) -> None:
 
 def check_views(given: Given) -> None:
     """Raise Usage for options that do not belong to the actions: Kafka's tools check this first."""
-    refuse_options([name for name, actions in ACTIONS_OF_OPTIONS.items() if _is_misplaced(given, name, actions)])
+    refuse_options([name for name in (*STREAMS_VIEWS, "verbose", "type") if _is_misplaced(given, name)])
 
 
-def _is_misplaced(given: Given, name: str, actions: Collection[str]) -> bool:
-    return given.has(name) and not any(map(given.has, actions))
+def _is_misplaced(given: Given, name: str) -> bool:
+    return given.has(name) and not any(
+        given.has(action) for action, names in OPTIONS_BY_ACTION.items() if name in names
+    )
 
 
 def refuse_options(names: Collection[str]) -> None:

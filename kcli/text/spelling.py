@@ -3,13 +3,15 @@
 No suggestion is better than one that misleads.
 """
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Mapping
 from itertools import islice
 
 # The similarity that a suggestion needs, as difflib measures it: of a short name, two letters of three.
 MIN_SIMILARITY = 0.75
 MIN_SIMILARITY_OF_SHORT = 0.65
 SHORT = 4
+STEM_LENGTH = 5  # words that share so many first letters are related: leaders, leader-election
 MAX_COMPARED = 20_000  # names; comparing so many that are much alike takes half a second
 
 
@@ -35,6 +37,20 @@ def similar_names(name: str, existing: Iterable[str]) -> list[str]:
     names = sorted(existing)
     containing = [candidate for candidate in names if name and name.casefold() in candidate.casefold()]
     return containing or [*filter(None, [nearest(name, names)])]
+
+
+def related(name: str, descriptions: Mapping[str, str]) -> str | None:
+    """The first of the described names that shares the most words with `name`. Its own words count twice."""
+    stems = _stems(name)
+    scores = {
+        candidate: 2 * len(stems & _stems(candidate)) + len(stems & _stems(description))
+        for candidate, description in descriptions.items()
+    }
+    return max(scores, key=scores.__getitem__) if any(scores.values()) else None
+
+
+def _stems(text: str) -> set[str]:
+    return {word.removesuffix("s")[:STEM_LENGTH] for word in re.findall("[a-z]{4,}", text.casefold())}
 
 
 def _plain(name: str) -> str:

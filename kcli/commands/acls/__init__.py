@@ -16,12 +16,16 @@ from kcli.commands.acls import change, check_access, plan, render
 from kcli.errors import Usage
 from kcli.report import Report
 
+_BINDING = {
+    "operation", "allow-principal", "deny-principal", "allow-host", "deny-host", "producer", "idempotent", "consumer",
+    "dry-run", "yes",
+}  # fmt: skip
+OPTIONS_BY_ACTION = {"list": {"principal"}, "add": _BINDING, "remove": {"force", *_BINDING}}
 EXAMPLES = """
-    kcli acls --list
-    kcli acls --add --allow-principal User:ann --operation Read --operation Describe --topic orders
-    kcli acls --add --allow-principal User:shop --producer --topic shop. --resource-pattern-type prefixed
-    kcli acls --add --allow-principal User:bill --consumer --topic orders --group billing
-    kcli acls --remove --allow-principal User:ann --operation Read --topic orders --dry-run
+    kcli acls list --topic orders --resource-pattern-type match
+    kcli acls add --allow-principal User:ann --operation Read --topic orders
+    kcli acls add --allow-principal User:bill --consumer -t orders -g billing
+    kcli acls remove --allow-principal User:ann --operation Read -t orders --dry-run
     kcli acls check --principal User:ann --operation Write --topic orders
     kcli acls undo
 """
@@ -69,6 +73,7 @@ def check_options(given: Given) -> None:
 @click.command(
     cls=options.ToolWithSubcommands,
     subcommands=SUBCOMMANDS,
+    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
     envelope=ENVELOPE,
     examples=EXAMPLES,

@@ -19,11 +19,19 @@ from kcli.commands.client_metrics import otlp_metrics, plan, render
 from kcli.errors import Failure, Refused, Setup, Usage
 from kcli.report import Report
 
+OPTIONS_BY_ACTION = {
+    "list": set(),
+    "describe": {"name"},
+    "alter": {"name", "generate-name", "interval", "match", "metrics", "dry-run", "yes"},
+    "delete": {"name", "dry-run", "yes"},
+    "received": {"metrics"},
+}
 EXAMPLES = """
     kcli client-metrics --list
     kcli client-metrics --alter --name latency --metrics org.apache.kafka.producer. --interval 60000
     kcli client-metrics --alter --name latency --match client_software_name=apache-kafka-java
     kcli client-metrics --describe --name latency
+    kcli client-metrics --delete --name latency
     kcli client-metrics --received --metrics org.apache.kafka.producer.request.latency
 """
 ACTIONS = ("alter", "delete", "describe", "list")
@@ -45,6 +53,7 @@ def check_options(given: Given) -> None:
 
 @click.command(
     cls=options.Tool,
+    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
     examples=EXAMPLES,
     envelope="Error while executing client metrics command : ",

@@ -21,14 +21,17 @@ from kcli.errors import Failure, Setup, Usage
 from kcli.report import Report
 from kcli.text.quantities import explain_setting_units
 
+OPTIONS_BY_ACTION = {
+    "describe": {"all", "only"},
+    "alter": {"add-config", "add-config-file", "delete-config", "dry-run", "yes"},
+}
 EXAMPLES = """
-    kcli configs --describe --topic orders
-    kcli configs --alter --topic orders --add-config retention.ms=7d,cleanup.policy=[compact,delete]
-    kcli configs --alter --topic orders --delete-config retention.ms
-    kcli configs --describe --broker 0 --all
-    kcli configs --alter --client batch --add-config producer_byte_rate=10MB/s
-    kcli configs --alter --user ann --add-config 'SCRAM-SHA-512=[password=secret]'
-    kcli configs diff --topic orders --topic pays
+    kcli configs describe orders
+    kcli configs describe --broker 0 --all
+    kcli configs alter orders --add-config retention.ms=7d,cleanup.policy=compact
+    kcli configs alter orders --delete-config retention.ms
+    kcli configs alter --user ann --add-config 'SCRAM-SHA-512=[password=secret]'
+    kcli configs diff orders pays
     kcli configs undo
 """
 ACTIONS = {"describe": "Show the configs of an entity.", "alter": "Change the configs of an entity."}
@@ -85,6 +88,7 @@ def check_options(given: Given) -> None:
 @click.command(
     cls=_Tool,
     actions=ACTIONS,
+    options_by_action=OPTIONS_BY_ACTION,
     joint=", ",
     subcommands=SUBCOMMANDS,
     check=check_options,
@@ -139,7 +143,7 @@ def check_options(given: Given) -> None:
     metavar="NAME,...",
     multiple=True,
     shell_complete=options.setting_names("entity"),
-    help="The configs to delete, which restores their defaults.",
+    help="The configs to restore to their defaults.",
 )
 @options.dry_run
 @options.yes

@@ -24,14 +24,13 @@ from kcli.report import Report
 EXAMPLES = """
     kcli consumer-groups list --state --type
     kcli consumer-groups describe billing
-    kcli consumer-groups --describe --all-groups --members --verbose
+    kcli consumer-groups describe --all-groups --members --verbose
     kcli consumer-groups reset-offsets billing -t orders --to-earliest --execute
-    kcli consumer-groups reset-offsets billing -t orders:4 --shift-by 1
     kcli consumer-groups reset-offsets billing --all-topics --by-duration 6h
-    kcli consumer-groups reset-offsets billing --all-topics --to-current --export --dry-run > offsets.csv
-    kcli consumer-groups undo
-    kcli consumer-groups copy billing billing-2
+    kcli consumer-groups delete-offsets billing -t orders
     kcli consumer-groups delete billing
+    kcli consumer-groups copy billing billing-2
+    kcli consumer-groups undo
 """
 ACTIONS = {
     "list": "List the groups.",
@@ -94,6 +93,7 @@ def _check_reset(given: Given) -> None:
 @click.command(
     cls=_Tool,
     actions=ACTIONS,
+    options_by_action=shared.OPTIONS_BY_ACTION,
     subcommands=SUBCOMMANDS,
     envelope="\nError: Executing consumer group command failed due to ",
     examples=EXAMPLES,

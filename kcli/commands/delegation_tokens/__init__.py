@@ -22,6 +22,12 @@ from kcli.errors import Failure
 from kcli.printing import print_message
 from kcli.report import Report
 
+OPTIONS_BY_ACTION = {
+    "create": {"max-life-time-period", "renewer-principal", "owner-principal", "dry-run", "yes"},
+    "renew": {"hmac", "token-id", "renew-time-period", "dry-run", "yes"},
+    "expire": {"hmac", "token-id", "expiry-time-period", "dry-run", "yes"},
+    "describe": {"owner-principal"},
+}
 EXAMPLES = """
     kcli delegation-tokens --command-config ann.properties --create --max-life-time-period -1
     kcli delegation-tokens --command-config ann.properties --describe
@@ -78,6 +84,7 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
 @click.command(
     cls=options.Tool,
     actions=ACTIONS,
+    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
     examples=EXAMPLES,
     purpose="This tool helps to create, renew, expire, or describe delegation tokens.",

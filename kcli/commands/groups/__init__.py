@@ -38,6 +38,7 @@ def check_options(given: Given) -> None:
 @click.command(
     cls=options.ToolWithSubcommands,
     subcommands=LazySubcommands({name: f"kcli.commands.groups.{name}" for name in ("describe", "reset", "delete")}),
+    options_by_action={"list": ()},
     check=check_options,
     envelope="Error while executing groups command : ",
     examples=EXAMPLES,

@@ -28,6 +28,7 @@ EXAMPLES = """
     kcli reassign verify plan.json --wait
     kcli reassign cancel plan.json
     kcli reassign list --watch
+    kcli reassign balance
     kcli reassign rollback
 """
 ACTIONS = {
@@ -103,6 +104,7 @@ def check_options(given: Given) -> None:
 @click.command(
     cls=options.ToolWithSubcommands,
     actions=ACTIONS,
+    options_by_action=PERMITTED,
     joint=", ",
     check=check_options,
     subcommands=SUBCOMMANDS,
@@ -167,7 +169,12 @@ def check_options(given: Given) -> None:
 @with_kafka_errors
 @options.gathered(request=ReassignRequest)
 def command(admin: Admin, action: str, controllers: bool, request: ReassignRequest) -> Report:
-    """Reassign partition replicas between brokers and log directories."""
+    """Reassign partition replicas: generate a plan, execute it, and verify it.
+
+    execute starts a whole plan and exits; apply runs it in batches, and waits.
+
+    cancel ends the reassignments of one plan; stop ends all, whoever started them.
+    """
     if action == "generate":
         return generate(
             admin,

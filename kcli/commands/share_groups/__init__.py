@@ -20,16 +20,14 @@ from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
 EXAMPLES = """
-    kcli share-groups --list --state
-    kcli share-groups --describe --group orders-workers
-    kcli share-groups --describe --all-groups --members --verbose
-    kcli share-groups --reset-offsets --group orders-workers --topic orders --to-earliest --dry-run
-    kcli share-groups --reset-offsets --group orders-workers --all-topics --to-latest --execute
-    kcli share-groups --reset-offsets --group orders-workers --topic orders:0 --to-offset 1200 --execute
-    kcli share-groups --reset-offsets --group orders-workers --all-topics --to-current --export --dry-run > offsets.csv
-    kcli share-groups --reset-offsets --group orders-workers-2 --from-file offsets.csv --execute
+    kcli share-groups list --state
+    kcli share-groups describe workers
+    kcli share-groups describe --all-groups --members --verbose
+    kcli share-groups reset-offsets workers -t orders --to-earliest --dry-run
+    kcli share-groups reset-offsets workers -t orders:0 --to-offset 1200 --execute
+    kcli share-groups delete-offsets workers -t orders
+    kcli share-groups delete workers
     kcli share-groups undo
-    kcli share-groups --delete --group orders-workers
 """
 ACTIONS = {
     "list": "List the groups.",
@@ -98,6 +96,7 @@ def _require_one_of(given: Given, names: Sequence[str]) -> None:
 @click.command(
     cls=_Tool,
     actions=ACTIONS,
+    options_by_action=shared.OPTIONS_BY_ACTION,
     subcommands=subcommands.SUBCOMMANDS,
     envelope="\nError: Executing share group command failed due to ",
     examples=EXAMPLES,

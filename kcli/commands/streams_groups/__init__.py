@@ -18,14 +18,12 @@ from kcli.groups.options import GroupsRequest
 from kcli.report import Report
 
 EXAMPLES = """
-    kcli streams-groups --list --state
-    kcli streams-groups --describe --group word-count --verbose
-    kcli streams-groups --describe --group word-count --members
-    kcli streams-groups --describe --group word-count --topology
-    kcli streams-groups --reset-offsets --group word-count --all-input-topics --to-earliest --dry-run
-    kcli streams-groups --reset-offsets --group word-count --all-input-topics --to-earliest --execute \\
-         --delete-all-internal-topics
-    kcli streams-groups --delete --group word-count
+    kcli streams-groups list --state
+    kcli streams-groups describe word-count --members --verbose
+    kcli streams-groups describe word-count --topology
+    kcli streams-groups reset-offsets word-count --all-input-topics --to-earliest --execute --delete-all-internal-topics
+    kcli streams-groups delete-offsets word-count --input-topic lines
+    kcli streams-groups delete word-count
 """
 ACTIONS = {
     "list": "List the groups.",
@@ -112,6 +110,7 @@ def _check_internal(given: Given) -> None:
 @click.command(
     cls=_Tool,
     actions=ACTIONS,
+    options_by_action=shared.OPTIONS_BY_ACTION,
     envelope="\nError: Executing streams group command failed due to ",
     examples=EXAMPLES,
     purpose="This tool helps to list, describe, delete and manage the offsets of streams groups.",

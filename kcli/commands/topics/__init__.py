@@ -36,13 +36,23 @@ ACTIONS = {
     "alter": "Increase the partition count of topics.",
     "delete": "Delete topics.",
 }
+_CHANGE = {"dry-run", "yes"}
+_VIEW = {"exclude-internal", "internal", "sizes"}
+OPTIONS_BY_ACTION = {
+    "list": _VIEW,
+    "describe": {
+        "topic-id", "if-exists", "topics-with-overrides", "partition-size-limit-per-response", *plan.CONDITIONS, *_VIEW,
+    },
+    "create": {"partitions", "replication-factor", "replica-assignment", "config", "if-not-exists", *_CHANGE},
+    "alter": {"partitions", "replica-assignment", "if-exists", "delete-config", *_CHANGE},
+    "delete": {"if-exists", *_CHANGE},
+}  # fmt: skip
 EXAMPLES = """
-    kcli topics create orders --partitions 3 --config retention.ms=7d
-    kcli topics create audit --replication-factor 3 --if-not-exists
     kcli topics list --sizes
     kcli topics describe orders --sizes
-    kcli topics --describe --topic 'orders.*'
-    kcli topics --describe --under-replicated-partitions
+    kcli topics describe 'orders.*' --under-replicated-partitions
+    kcli topics create orders --partitions 3 --config retention.ms=7d
+    kcli topics create audit --replication-factor 3 --if-not-exists
     kcli topics alter orders --partitions 6 --dry-run
     kcli topics delete 'test-.*' --yes
     kcli topics undo
@@ -122,39 +132,28 @@ def check_options(given: Given) -> None:
                 'Missing required argument "[partitions]"', "To change the replicas:", command=_as_set_rf(given)
             )
         given.need("partitions")
-    for option, allowed in (
-        ("config", ("create", "alter")),
-        ("partitions", ("create", "alter")),
-        ("replication-factor", ("create",)),
-        ("replica-assignment", ("create", "alter")),
-    ):
-        _only_with(given, option, allowed)
+    _check_action(given, "config", "partitions", "replication-factor", "replica-assignment")
     if given.has("create"):
         given.forbid("replica-assignment", "partitions", "replication-factor")
     for problem in plan.CONDITIONS:
-        _only_with(given, problem, ("describe",))
+        _check_action(given, problem)
         given.forbid(problem, "topics-with-overrides")
-    _only_with(given, "topics-with-overrides", ("describe",))
-    _only_with(given, "sizes", ("list", "describe"))
-    _only_with(given, "internal", ("list", "describe"))
+    _check_action(given, "topics-with-overrides", "sizes", "internal")
     given.forbid("internal", "exclude-internal")
-    _only_with(given, "if-exists", ("alter", "delete", "describe"))
-    _only_with(given, "if-not-exists", ("create",))
-    _only_with(given, "exclude-internal", ("list", "describe"))
-    _only_with(given, "dry-run", ("create", "alter", "delete"))
-    _only_with(given, "yes", ("create", "alter", "delete"))
+    _check_action(given, "if-exists", "if-not-exists", "exclude-internal", "dry-run", "yes")
 
 
-def _only_with(given: Given, option: str, allowed: Sequence[str]) -> None:
-    for action in ACTIONS:
-        if action not in allowed and given.has(action) and given.has(option):
-            raise Usage(f'Option "[{option}]" can\'t be used with option "[{action}]"')
+def _check_action(given: Given, *names: str) -> None:
+    """Raise Usage for the first of these options that was given with an action that does not take it."""
+    for name in names:
+        given.forbid(name, *(action for action in ACTIONS if name not in OPTIONS_BY_ACTION[action]))
 
 
 @click.command(
     cls=options.ToolWithSubcommands,
     subcommands=LazySubcommands(dict.fromkeys(("history", "undo"), "kcli.commands.topics.journal")),
     actions=ACTIONS,
+    options_by_action=OPTIONS_BY_ACTION,
     check=check_options,
     envelope="Error while executing topic command : ",
     examples=EXAMPLES,

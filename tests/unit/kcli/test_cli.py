@@ -291,7 +291,7 @@ def test_names_of_other_programs_work(tmp_path: Path, words: str, same: str) -> 
         ("status --dir x", "Did you mean 'kcli cluster status --dir x'?"),
         ("tpoics --list", "Did you mean 'kcli topics --list'?"),
         ("frobnicate", "Try 'kcli --help'."),
-        ("topics erase orders", "Specify an action first: list, describe, create, alter, delete."),
+        ("topics erase orders", "Specify an action first: list, describe, create, alter, delete, history, undo."),
         ("topics descibe", "Did you mean describe?"),
         ("acls --list orders", "Did you mean --topic orders?"),
         ("topics --list --broker-list a:1", "--broker-list is --bootstrap-server now."),

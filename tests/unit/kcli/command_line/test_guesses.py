@@ -6,12 +6,13 @@ import shlex
 import pytest
 
 from kcli import cli
-from kcli.command_line import conventions, guesses, help_page
+from kcli.command_line import conventions, guesses, help_page, hints
 from tests.support.parsing import parse
 from tests.support.reference import command_contexts
 from tests.support.terminal import TerminalText
 
 CONTEXTS = dict(command_contexts())
+NO_UNIT = "Add one, as in 500ms, 12h or 7d. For no limit, write -1."
 EARLIEST = "--command-property auto.offset.reset=earliest"
 
 
@@ -52,7 +53,8 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("describe group billing", "groups describe --group billing"),
         ("group lag billing -w", "lag --group billing --watch"),
         ("cluster info", "brokers"),
-        ("list-topics --filter pay", "topics --list --topic .*pay.*"),
+        ("list-topics --filter pay", "topics --list --topic '.*(?:pay).*'"),
+        ("topics list --prefix shop.", r"topics --list --topic 'shop\..*'"),
         ("configs get orders retention.ms", "configs --describe --topic orders --only retention.ms"),
         ("configs describe broker 1 --defaults", "configs --describe --broker 1 --all"),
         ("config set orders retention.ms 1d", "configs --alter --topic orders --add-config retention.ms=1d"),
@@ -64,6 +66,23 @@ EARLIEST = "--command-property auto.offset.reset=earliest"
         ("groups billing", "groups describe --group billing"),
         ("group seek billing start", "groups reset --group billing --to start"),
         ("reset offset orders -g billing --oldest", "groups reset --group billing --topic orders --to earliest"),
+        ("reset offset billing --topic orders --oldest --execute", "groups reset billing -t orders --to earliest"),
+        ("reset offset billing --topic orders --oldest", "groups reset billing -t orders --to earliest --dry-run"),
+        ("topic consume orders --grep delete", "console-consumer --topic orders --grep delete"),
+        ("configs set orders cleanup.policy delete", "configs alter orders --add-config cleanup.policy=delete"),
+        ("configs set orders a compact,delete", "configs alter orders --add-config a=[compact,delete]"),
+        ("groups --describe --group list", "groups describe --group list"),
+        (r"consume orders -K'\t'", "consume orders --keys --formatter-property 'key.separator=\t'"),
+        (r"produce orders -K '\x1f|'", "produce orders --parse-key --reader-property 'key.separator=\x1f|'"),
+        ("topics create orders --retention -1", "topics create orders --config retention.ms=-1"),
+        ("topics create orders --retention-ms 7", "topics create orders --config retention.ms=7"),
+        ("topics -b a:1", "topics list -b a:1"),
+        ("topics --sizes", "topics list --sizes"),
+        ("topics --under-replicated", "topics describe --under-replicated-partitions"),
+        ("groups --context dev", "groups list --context dev"),
+        ("consumer-groups -g billing", "consumer-groups describe billing"),
+        ("acls --json", "acls list --json"),
+        ("context --json", "context list --json"),
     ],
 )
 def test_a_guess_with_a_clear_meaning_works(guess, line):
@@ -75,6 +94,8 @@ def test_a_guess_with_a_clear_meaning_works(guess, line):
     ("line", "values"),
     [
         ("topics consume --describe", {"action": "describe", "topic": "consume"}),
+        ("topics ls --sizes describe", {"action": "describe", "topic": "ls"}),
+        ("consumer-groups --validate-regex a", {"action": None}),
         ("topics ls describe", {"action": "describe", "topic": "ls"}),
         ("consume orders --last 2 -f k=%k", {"format": "k=%k", "follow": False}),
         ("configs describe topic", {"topic": "topic"}),
@@ -100,8 +121,16 @@ def test_a_line_that_had_a_meaning_keeps_it(line, values):
             "produce orders hello world",
             "'orders' is the value of --topic, which takes only one. To send a record: --value 'hello world'",
         ),
-        ("topics delete --filter orders", "Try 'kcli topics --help'."),
-        ("topics delete orders -y=false", "Try 'kcli topics --help'."),
+        ("topics delete --filter orders", "Try 'kcli topics delete --help'."),
+        ("topics delete orders -y=false", "Try 'kcli topics delete --help'."),
+        ("topics --partitions 3", "Try 'kcli topics --help'."),
+        ("topics --bootstrap-server a:1", "Try 'kcli topics --help'."),
+        ("topics create orders --retention 7", NO_UNIT),
+        ("topics alter orders --retention 604800", NO_UNIT),
+        ("configs alter orders --retention 7", NO_UNIT),
+        ("reassign run plan.json", "Run: kcli reassign execute plan.json"),
+        ("perf produce orders --linger-ms 5", "linger.ms is a client config: --command-property linger.ms=VALUE"),
+        ("disk-usage", "See kcli log-dirs --help: Show log directories and their disk usage."),
         ("kafka-topics.sh --create --topic orders --rf 3", "Try 'kcli topics --help'."),
     ],
 )
@@ -115,7 +144,7 @@ def test_guesses_are_free_spellings_that_stand_for_existing_ones():
         if name != "*":
             options = help_page.options_by_spelling(CONTEXTS[name])
             meant = {word.partition("=")[0] for words in guessed.values() for word in words.split()}
-            taken = {*guessed, *guesses.OPTION_HINTS.get(name, ())} & options.keys()
+            taken = {*guessed, *hints.OPTION_HINTS.get(name, ())} & options.keys()
             assert (meant - options.keys(), taken) == (set(), set()), name
     assert not guesses.COMMANDS.keys() & {*cli.COMMANDS, *conventions.ALIASES}
     lines = [*guesses.COMMANDS.values(), *(line for phrases in guesses.PHRASES.values() for line in phrases.values())]

@@ -12,6 +12,8 @@ from tests.support.reference import command_contexts
 from tests.support.world import run
 
 CONTEXTS = dict(command_contexts())
+ACTIONS = [(name, action) for name, context in CONTEXTS.items() for action in help_page.actions(context)]
+SCREEN_LINES = 23  # the prompt takes the last line
 
 
 @pytest.fixture(autouse=True)
@@ -23,13 +25,18 @@ def words_of(text: str) -> set[str]:
     return set(re.split(r"[\s,/]+", text))
 
 
-def test_the_programs_help_fits_a_screen_and_names_every_command(tmp_path: Path) -> None:
+def test_the_programs_help_fits_a_screen_and_shows_the_elections_and_performance_tests(tmp_path: Path) -> None:
     out, err, code = run(["--help"], None, tmp_path)
     assert (err, code) == ("", 0)
-    assert len(out.splitlines()) <= 23  # the prompt takes the last line
-    assert "clone" in words_of(out)
+    assert len(out.splitlines()) <= SCREEN_LINES
     assert max(map(len, out.splitlines())) <= 80
-    assert {conventions.ALIASES.get(word, word) for word in words_of(out)} >= set(cli.COMMANDS)
+    assert {"leader-election", "perf produce", "perf consume"} <= set(re.findall(r"^  (\w.*?)  ", out, re.MULTILINE))
+
+
+def test_the_programs_help_counts_the_commands_that_do_not_fit() -> None:
+    summaries = {"topics": "List topics.", **{f"command-{number:03}": "Do it." for number in range(100)}}
+    *_, last_names, _ = help_text.program_overview("A program.", summaries, ["topics"]).splitlines()
+    assert last_names == "command-021, command-022, command-023, command-024, command-025 and 74 more"
 
 
 def test_help_all_describes_every_command_and_short_name(tmp_path: Path) -> None:
@@ -48,11 +55,34 @@ def test_a_commands_help_begins_with_examples_and_has_the_connection_in_one_line
         "",
         "Examples:",
     ]
-    assert "\n  -t, --topic REGEX " in out
     assert out.splitlines()[-2:] == [
         "Connection: -b/--bootstrap-server, --context, --command-config",
-        "--help-all describes all options.",
+        "kcli topics ACTION --help describes an action, and --help-all all options.",
     ]
+
+
+@pytest.mark.parametrize("line", ["topics create --help", "topics --create --topic a -h", "help topic add"])
+def test_the_help_of_an_action_has_only_its_examples_and_options(tmp_path: Path, line: str) -> None:
+    out, err, code = run(line.split(), None, tmp_path)
+    assert (out.splitlines()[:2], err, code) == (
+        ["Usage: kcli topics create [TOPIC] [OPTIONS]", "Create a topic."],
+        "",
+        0,
+    )
+    assert set(re.findall(r"kcli topics (\w+)", out)) == {"create"}
+    assert words_of(out) & {"--partitions", "--replica-assignment", "--sizes", "--if-exists"} == {
+        "--partitions",
+        "--replica-assignment",
+    }
+
+
+@pytest.mark.parametrize(("name", "action"), ACTIONS)
+def test_the_help_of_an_action_fits_a_screen_and_has_the_options_of_its_examples(name: str, action: str) -> None:
+    page = help_page.action_page(CONTEXTS[name], action)
+    used = {word for example in page.examples for word in help_page.OPTION_IN_EXAMPLE.findall(example.command)}
+    assert page.examples
+    assert used - {f"--{action}"} <= {spelling for option in page.options for spelling in option.spellings}
+    assert len(help_text.command_help(CONTEXTS[name], action, complete=False).splitlines()) <= SCREEN_LINES
 
 
 def test_on_a_terminal_that_is_too_short_the_examples_come_last(tmp_path: Path, monkeypatch) -> None:
