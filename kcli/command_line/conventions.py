@@ -30,6 +30,8 @@ SHORT_OPTIONS = {
 }
 # This flag stands for `--output json`.
 JSON = "--json"
+# Kafka's tools lack these options of a listing. Like a short form, each allows a line in a pipe to omit its action.
+OWN_OPTIONS = ("-b", "--context", "--output", "--sizes", "--internal")
 
 # The option whose value may be a plain word: `topics describe orders`, `lag billing`.
 MAIN_OPTIONS = {

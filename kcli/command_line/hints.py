@@ -67,6 +67,8 @@ WORD_HINTS: Mapping[str, Mapping[str, str]] = {
         **dict.fromkeys(("move", "migrate"), _GENERATE),
         **dict.fromkeys(("bench", "benchmark", "perf-test", "load-test"), _PERF),
         "elect": _ELECT,
+        "txn": "Run: kcli transactions list",
+        "cluster-info": "Run: kcli brokers",
     },
     "topics": {
         **dict.fromkeys(("purge", "empty", "truncate", "clear", "trim", "trim-prefix"), _EMPTY_TOPIC),
@@ -87,6 +89,7 @@ WORD_HINTS: Mapping[str, Mapping[str, str]] = {
         ),
         **dict.fromkeys(("abort", "kill"), "Run: kcli reassign cancel plan.json, or kcli reassign stop for all"),
         **dict.fromkeys(("decommission", "remove-broker"), _DRAIN),
+        "pause": "To slow the reassignments down: kcli reassign throttle 1MB. To cancel them: kcli reassign stop",
         "revert": "Run: kcli reassign rollback",
     },
     "perf": dict.fromkeys(("latency", "e2e"), "For the end-to-end latency: kcli perf mixed, or kcli e2e-latency"),

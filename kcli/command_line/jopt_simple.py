@@ -297,7 +297,9 @@ class KafkaCommand(click.Command):
             return []
         from kcli.command_line import short_forms
 
-        if (action := short_forms.default_action(ctx, args, given.names())) is None:
+        has_own_syntax = given.has_short_form or any(word.partition("=")[0] in conventions.OWN_OPTIONS for word in args)
+        action = short_forms.default_action(ctx, given.names())
+        if action is None or not short_forms.may_omit_action(ctx, has_own_syntax=has_own_syntax):
             return []
         given.add(action, "")
         given.action_words.append(action)
@@ -531,7 +533,7 @@ class ToolGroup(KafkaCommand, click.Group):
             from kcli.command_line import short_forms
 
             is_for_list = not args or (args[0].startswith("-") and args[0] not in self._options_by_spelling(ctx))
-            if is_for_list and short_forms.may_omit_action(ctx, args):
+            if is_for_list and short_forms.may_omit_action(ctx, has_own_syntax=bool(args)):
                 args = ["list", *args]
         return super().parse_args(ctx, args)
 

@@ -122,19 +122,15 @@ def takes_option(ctx: click.Context, action: str, name: str) -> bool:
     return not owners or action in owners
 
 
-def default_action(ctx: click.Context, args: Sequence[str], typed: Collection[str]) -> str | None:
-    """The first action that only reads and that takes all typed options; None if the line must name its action."""
+def default_action(ctx: click.Context, typed: Collection[str]) -> str | None:
+    """The first action that only reads and that takes all typed options, if there is one."""
     actions = [action for action in ("list", "describe") if action in getattr(ctx.command, "options_by_action", ())]
-    fitting = (action for action in actions if all(takes_option(ctx, action, name) for name in typed))
-    return next(fitting, None) if may_omit_action(ctx, args) else None
+    return next((action for action in actions if all(takes_option(ctx, action, name) for name in typed)), None)
 
 
-def may_omit_action(ctx: click.Context, args: Sequence[str]) -> bool:
-    """Whether a command has a default action for this line. In a pipe, a line that Kafka's tool rejects has none."""
-    has_kafkas_syntax = not args or any(word.partition("=")[0].lstrip("-") == "bootstrap-server" for word in args)
-    return (
-        command_name(ctx) in guesses.LISTS and not is_script_call() and (sys.stdout.isatty() or not has_kafkas_syntax)
-    )
+def may_omit_action(ctx: click.Context, *, has_own_syntax: bool) -> bool:
+    """Whether the command's default action counts. In a pipe, a line in Kafka's syntax fails as it does in Kafka."""
+    return command_name(ctx) in guesses.LISTS and not is_script_call() and (has_own_syntax or sys.stdout.isatty())
 
 
 def older_options(ctx: click.Context, matches: Collection[click.Option]) -> list[click.Option]:
@@ -196,6 +192,8 @@ def _main_tokens(
             advice += f" For several: --include {shlex.quote('|'.join(words))}"
         elif command == "console-producer":
             advice += f" To send a record: --value {shlex.quote(' '.join(words[1:]))}"
+        elif command.endswith("-perf-test") and words[1].isdigit():
+            advice += f" For the number of records: --num-records {words[1]}"
         raise Usage(f"'{words[1]}' is not a valid argument here", advice)
     return [f"{name}={word}" for word in words]
 

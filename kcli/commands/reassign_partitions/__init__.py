@@ -44,6 +44,7 @@ MISSING_PLAN = {
     "verify": "Add the plan file. For all reassignments in progress: kcli reassign list",
     "cancel": "Add the plan file. To cancel all reassignments: kcli reassign stop",
 }
+WAITING_ADVICE = "Wait with kcli reassign verify PLAN --wait, or do both with kcli reassign apply PLAN."
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 ALWAYS = {"command-config", "command-property", "output", "debug", "explain"}
@@ -95,7 +96,8 @@ def check_options(given: Given) -> None:
         given.need("reassignment-json-file", advice=MISSING_PLAN[action])
     for name in given.names():
         if name != action and name not in ALWAYS and name not in PERMITTED[action]:
-            raise Usage(f'Option "[{name}]" can\'t be used with action "[{action}]"')
+            advice = WAITING_ADVICE if action == "execute" and name in ("wait", "watch") else None
+            raise Usage(f'Option "[{name}]" can\'t be used with action "[{action}]"', advice)
     given.forbid("topic", "topics-to-move-json-file")
     if action == "verify" and given.has("timeout") and not (given.has("wait") or given.has("watch")):
         raise Usage('Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait.")
