@@ -359,8 +359,8 @@ class Fetcher:
             else:
                 questions[state.key] = state, state.fetch_position, view.leaders[partition].epoch
                 state.wait_until_ms = now_ms + self._network.settings.request_timeout_ms
-        epochs = {key: position.epoch for key, (_, position, _) in questions.items()}
-        requested = truncation.request_epoch_ends(self._network, epochs, partial(self._on_epoch_ends, questions))
+        positions = {key: position for key, (_, position, _) in questions.items()}
+        requested = truncation.request_epoch_ends(self._network, positions, partial(self._on_epoch_ends, questions))
         for key in questions.keys() - requested:
             questions[key][0].wait_until_ms = 0
 

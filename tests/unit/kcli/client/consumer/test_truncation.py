@@ -47,6 +47,34 @@ def test_without_a_reset_policy_reading_fails() -> None:
             consumer.until(T0, 60)
 
 
+def read_two_epochs(cluster: LogCluster, consumer) -> None:
+    """Read the offsets up to 50, which have leader epoch 0, and ten more with epoch 1."""
+    filled(cluster)
+    cluster.elect_unclean(T0, 50, [batch(NEW[:10])])
+    consumer.fetcher.assign({T0: 0})
+    consumer.until(T0, 60)
+
+
+def test_a_leader_that_lacks_a_compacted_epoch_has_lost_nothing() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
+        read_two_epochs(cluster, consumer)
+        del cluster.logs[T0].batches[-1]
+        cluster.elect_unclean(T0, 60, [batch(NEW)])
+        assert (consumer.until(T0, 100), consumer.notices) == (NEW, [])
+
+
+def test_a_leader_with_records_of_an_older_epoch_in_their_place_has_lost_them() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as consumer:
+        read_two_epochs(cluster, consumer)
+        log = cluster.logs[T0]
+        log.truncate(50)
+        log.epoch = 0
+        log.append(batch(NEW))
+        cluster.elect_unclean(T0, 90)
+        with pytest.raises(LogTruncated, match="t-0 has lost records, possibly"):
+            consumer.until(T0, 90)
+
+
 def test_a_topic_that_was_created_again_is_read_from_its_start() -> None:
     with LogCluster({"t": 1}) as cluster, reader(cluster) as consumer:
         filled(cluster, batches=2)
