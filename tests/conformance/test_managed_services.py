@@ -1,4 +1,4 @@
-"""The commands that read work on imitations of managed services as docs/guides/managed-services.md says."""
+"""Commands work on imitations of managed services as docs/guides/managed-services.md says."""
 
 import json
 import re
@@ -15,11 +15,29 @@ from tests.support.broker import kcli as kcli_process
 from tests.support.cluster import Cluster
 from tests.support.managed_services import ACCOUNT_NUMBER, BUCKET, SERVICE_ACCOUNT, SERVICES, Imitation
 from tests.support.nodes import OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS
+from tests.support.thorough import IS_THOROUGH
 
 PAGE = Path(__file__).parents[2] / "docs" / "guides" / "managed-services.md"
 REPLICATION = {"offsets.topic.replication.factor": "3", "default.replication.factor": "3"}
 # These use signals, or the descriptors of their standard streams.
 NEED_A_PROCESS = ("produce", "consume", "copy", "sql")
+
+WITH_CONFIGS = ("msk-serverless", "confluent-cloud", "redpanda")
+WITH_ACLS = ("confluent-cloud", "redpanda", "warpstream")
+# Changes that an undo reverts, each with the services that support it.
+CHANGES = {
+    "topics create returns --config retention.ms=1d": SERVICES,
+    "topics delete notes": SERVICES,
+    "groups reset audit --to latest": SERVICES,
+    "groups delete audit": SERVICES,
+    "streams-application-reset --application-id audit --input-topics orders --to-latest": SERVICES,
+    "manifest apply topics.yaml --yes": SERVICES,
+    "configs alter notes --add-config retention.ms=2d": WITH_CONFIGS,
+    "configs alter notes --delete-config retention.ms": WITH_CONFIGS,
+    f"acls add --allow-principal {SERVICE_ACCOUNT} --operation Read --topic notes": WITH_ACLS,
+    "manifest apply acls.yaml --yes": WITH_ACLS,
+    "configs alter --user bob --add-config producer_byte_rate=1MB": ("redpanda",),
+}
 
 
 class Services:
@@ -183,3 +201,21 @@ def test_a_service_account_is_granted_access_by_name_and_listed_by_number(servic
     assert [row["principal"] for row in services.data("confluent-cloud", "acls --list")["acls"]] == [ACCOUNT_NUMBER]
     services.output("confluent-cloud", f"acls --remove --force {acl}")
     assert services.data("kafka", "acls --list")["acls"] == []
+
+
+@pytest.mark.parametrize("service", SERVICES if IS_THOROUGH else ["event-hubs", "confluent-cloud"])
+def test_changes_are_made_and_undone_without_a_warning(services: Services, service: str) -> None:
+    def state() -> object:
+        return [services.output("kafka", view) for view in ("manifest export", "consumer-groups describe --all-groups")]
+
+    (services.work / "topics.yaml").write_text("topics: {returns: {partitions: 2, retention.ms: 1d}}")
+    (services.work / "acls.yaml").write_text(f"acls: {{'{SERVICE_ACCOUNT}': [read notes]}}")
+    services.output("kafka", "topics create notes --config retention.ms=1d --if-not-exists")
+    services.output("kafka", "consumer-groups --reset-offsets --group audit --topic orders --to-earliest --execute")
+    initial = state()
+    for change in (change for change, supported in CHANGES.items() if service in supported):
+        for command in (change, "undo --yes"):
+            result = services.call(service, command)
+            assert (result.returncode, b"Warning" in result.stderr) == (0, False), (change, result)
+            assert (state() == initial) == (command != change), (change, result)
+    assert services.imitations[service].violations == []

@@ -135,14 +135,15 @@ def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool
     if unproven := [topic.name for topic in existing if ids[topic.name] == UNKNOWN_ID]:
         raise _not_deleted(unproven[0], f"Cannot determine whether {change.id} created topic {unproven[0]}")
     _require_reported(admin, sorted(ids.keys() - {topic.name for topic in existing}))
+    # Some services report the id of a new topic only in their metadata, and others only when they create it.
+    if unchecked := [topic.name for topic in existing if ZERO_ID in (topic.id, ids[topic.name])]:
+        warn_of_unchecked_topics(unchecked, change.id)
+    topics = [topic for topic in existing if topic.id == ids[topic.name] or topic.name in unchecked]
     differences = [
         f"topic {topic.name}: it was deleted and recreated since, and the new topic is not deleted"
         for topic in existing
-        if topic.id != ids[topic.name]
+        if topic not in topics
     ]
-    if unchecked := [topic.name for topic in existing if topic.id == ZERO_ID]:
-        warn_of_unchecked_topics(unchecked, change.id)
-    topics = [topic for topic in existing if topic.id == ids[topic.name]]
     names = [topic.name for topic in topics]
     data = {"deleted": names, "dryRun": dry_run}
     if not topics:
