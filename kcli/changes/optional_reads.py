@@ -12,6 +12,8 @@ from kcli_protocol.errors import Rejected
 Result = TypeVar("Result")
 # A read for a preview waits so long for a broker.
 PREVIEW_TIMEOUT_MS = 5000
+# Brokers deny a request for this topic unless the user may describe all topics, whether or not it exists.
+ANY_TOPIC = "__any_topic"
 
 
 @final
@@ -52,3 +54,8 @@ def if_available(admin: Admin, read: Callable[[], Result]) -> Result | Unknown:
         return Unknown(failure)
     except Rejected as corrupt_batch:
         return Unknown(Failure(str(corrupt_batch)))
+
+
+def may_hide_topics(admin: Admin) -> bool:
+    """Whether brokers may leave topics out of their lists, as they do with those that the user may not describe."""
+    return isinstance(if_available(admin, lambda: admin.describe_topics([ANY_TOPIC])), Unknown)

@@ -1,11 +1,12 @@
 """The topics and partitions of a reset."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 
+from kcli.changes.optional_reads import may_hide_topics
 from kcli.changes.resources import topic_ids
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.command_line import unknown
+from kcli.command_line import options, unknown
 from kcli.errors import Failure, few_of
 from kcli.groups import lookup
 from kcli.groups.options import GroupsRequest
@@ -29,6 +30,15 @@ class PinnedTopics:
     def _pin(self, names: set[str]) -> None:
         if self._is_needed:
             self.ids |= topic_ids(self._admin, names - self.ids.keys()) or {}
+
+
+def require_visible_offsets(admin: Admin, committed: Mapping[str, Collection[TopicPartition]]) -> None:
+    """Check that a reset of all topics does not miss them all. Kafka's own form succeeds then. Raises Failure."""
+    if options.is_short_form() and committed and not any(committed.values()) and may_hide_topics(admin):
+        raise Failure(
+            f"This user can see no offsets of {few_of(committed)}, so nothing was reset",
+            "Brokers hide the offsets in topics for which the Describe permission is missing.",
+        )
 
 
 def partitions_of_topics(admin: Admin, texts: Iterable[str]) -> tuple[TopicPartition, ...]:

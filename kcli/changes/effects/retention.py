@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from kcli.changes.effects import plan
 from kcli.changes.effects.plan import KEEPS_ALL, NO_DEFAULTS, Configs, Defaults, Losses, RetentionChange, TopicLoss
 from kcli.changes.effects.record_counts import count_records
-from kcli.changes.optional_reads import Unknown, if_available
+from kcli.changes.optional_reads import Unknown, if_available, may_hide_topics
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting
 from kcli.clock import wall_clock_ms
@@ -14,8 +14,6 @@ from kcli.errors import Refused
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import LATEST
 
-# Brokers deny a request for this topic unless the user may describe all topics, whether or not it exists.
-ANY_TOPIC = "__any_topic"
 ConfigChanges = Mapping[ConfigResource, Configs]
 
 
@@ -83,7 +81,7 @@ def _of_brokers(
     topics = sorted({ConfigResource("topic", topic.name) for topic in listed} - {*excluded})
     configs = _describe(admin, topics, plan.RETENTION)
     is_any_unread = any(isinstance(rows, Unknown) and not _is_missing(rows) for rows in configs.values())
-    has_unseen = is_any_unread or isinstance(if_available(admin, lambda: admin.describe_topics([ANY_TOPIC])), Unknown)
+    has_unseen = is_any_unread or may_hide_topics(admin)
     for broker, sides in lowered.items():
         changes = {
             topic.name: plan.change_of_topic(rows, {}, sides)

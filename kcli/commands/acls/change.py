@@ -64,7 +64,7 @@ def _without_acls(admin: Admin, new: Sequence[Acl]) -> list[ResourcePattern]:
 def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool) -> Report:
     """Delete ACLs, after a question for each resource. Raises Failure if there is no terminal to ask at."""
     filters = AclFilters(admin)
-    matching = filters.read(plan.removals(requested))
+    matching = (filters.read if dry_run else filters.read_if_allowed)(plan.removals(requested))
     if not dry_run and not force:
         requested = {
             pattern: rows
@@ -72,7 +72,7 @@ def remove(admin: Admin, requested: plan.Entries, *, force: bool, dry_run: bool)
             if confirmation.ask_as_kafka(render.question(pattern, rows))
         }
     removals = plan.removals(requested)
-    former = {removal: matching[removal] for removal in removals}
+    former = {removal: matching[removal] for removal in removals if removal in matching}
     if not dry_run:
         change = Change(filters, former, dict.fromkeys(removals, frozenset[Acl]()), "remove")
         raise_first_error(carry_out(change, NoPrompt.UNATTENDED if force else NoPrompt.CONFIRMED))

@@ -38,6 +38,7 @@ def reset_offsets(admin: Admin, request: GroupsRequest) -> Report:
     # A dry run includes the groups that still have members, so that it can be judged before they are stopped.
     committed = lookup.committed_offsets(admin, inactive if request.execute else (*inactive, *states), failed)
     if request.all_topics:
+        reset_scope.require_visible_offsets(admin, committed)
         pinned.add(key for keys in committed.values() for key in keys)
     if plans_of_file is None:
         partitions = _partitions(admin, request.topic, committed, failed, all_topics=request.all_topics)

@@ -105,8 +105,9 @@ class RangeSource:
         """Check that no log has lost records before its position. Raises LogTruncated."""
         # The leaders refuse this look-up until the metadata has their epochs.
         ends = self.log_positions(self.offsets(dict.fromkeys(positions, LATEST), committed=False))
-        epochs = {key: former.epoch for key, former in positions.items() if ends[key].epoch > former.epoch != NO_EPOCH}
-        epoch_ends = self._epoch_ends(epochs)
+        epoch_ends = self._epoch_ends(
+            {key: position for key, position in positions.items() if ends[key].epoch > position.epoch != NO_EPOCH}
+        )
         for key, position in sorted(positions.items()):
             end = epoch_ends.get(key)
             if end and truncation.is_truncated(position, end):
@@ -115,20 +116,20 @@ class RangeSource:
             if ends[key].offset < position.offset and not (end and end.offset >= position.offset):
                 raise LogTruncated(key, ends[key].offset)
 
-    def _epoch_ends(self, epochs: Mapping[TopicPartition, int]) -> dict[TopicPartition, EpochEnd]:
+    def _epoch_ends(self, positions: Mapping[TopicPartition, LogPosition]) -> dict[TopicPartition, EpochEnd]:
         network = self.network
         ends = dict[TopicPartition, EpochEnd]()
         in_flight = set[TopicPartition]()
         deadline_ms = network.now_ms() + self._settings.api_ms
         retry_ms = 0.0
-        while missing := [key for key in epochs if key not in ends or ends[key].error in RETRIABLE]:
+        while missing := [key for key in positions if key not in ends or ends[key].error in RETRIABLE]:
             if network.now_ms() >= deadline_ms:
                 raise Unreachable(f"Timed out waiting for the leaders of {partition_names(missing)}.")
             if network.now_ms() >= retry_ms and in_flight <= ends.keys():
                 for key in missing:
                     ends.pop(key, None)
                 in_flight = set(
-                    truncation.request_epoch_ends(network, {key: epochs[key] for key in missing}, ends.update)
+                    truncation.request_epoch_ends(network, {key: positions[key] for key in missing}, ends.update)
                 )
                 retry_ms = network.now_ms() + network.settings.retry_backoff_ms
             network.poll(network.settings.retry_backoff_ms)

@@ -1,5 +1,6 @@
 """The rules of every change, by example. `tests/interference` disturbs all commands at all of their requests."""
 
+import copy
 import json
 import stat
 from pathlib import Path
@@ -23,6 +24,7 @@ share jobs Empty
 begin jobs t 0 80"""
 SET_RETENTION = "configs alter t --add-config retention.ms=7d"
 RESET = "consumer-groups reset-offsets app -t t:0 --to-offset 10 --execute"
+ACL = "--allow-principal User:ann --operation Read --topic t"
 TIMEOUT = Refused(ErrorCode.REQUEST_TIMED_OUT)
 
 
@@ -58,6 +60,16 @@ class Session:
             raise TIMEOUT
 
         self.after_next(method, fail)
+
+    def lag(self, method: str) -> None:
+        """From now on, this read shows the present state, as it does at a broker that lags behind the controller."""
+        setattr(self.world, method, getattr(copy.deepcopy(self.world), method))
+
+    def deny(self, method: str, code: int = ErrorCode.CLUSTER_AUTHORIZATION_FAILED) -> None:
+        def reject(*arguments, **options):
+            raise Refused(code)
+
+        setattr(self.world, method, reject)
 
     def replace_topic(self) -> None:
         self.world.add("t", self.world.topics["t"].partitions)
@@ -159,6 +171,45 @@ def test_an_acknowledged_change_that_no_read_shows_ends_with_a_warning(session):
     assert ("does not report it yet for retention.ms" in err, code) == (True, 0)
 
 
+def test_a_config_is_sent_although_a_lagging_broker_reports_its_value(session):
+    session.lag("describe_configs")
+    session.script("set t retention.ms=5")
+    assert (session.kcli("configs alter t --add-config retention.ms=1000")[2], session.retention) == (0, "1000")
+
+
+def test_an_undo_is_sent_although_a_lagging_broker_reports_the_previous_value(session):
+    session.lag("describe_configs")
+    session.kcli(SET_RETENTION)
+    _, err, code = session.kcli("undo")
+    assert ("The undo is sent anyway." in err, code, session.retention) == (True, 0, "1000")
+    assert session.history() == [("undo", "done", False), ("alter", "done", True)]
+
+
+def test_a_previous_value_that_contradicts_the_journal_is_reported(session):
+    session.lag("describe_configs")
+    session.kcli(SET_RETENTION)
+    err = session.kcli("configs alter t --add-config retention.ms=60d")[1]
+    assert "does not report the result of change" in err
+    assert "retention.ms=604800000. It may be lagging" in err
+
+
+@pytest.mark.parametrize("obstruct", [Session.lag, Session.deny])
+def test_an_acl_that_no_read_shows_is_removed_and_can_be_restored(session, obstruct):
+    obstruct(session, "describe_acls")
+    session.script("acl TOPIC t User:ann READ")
+    acls = {*session.world.acls}
+    assert (session.kcli(f"acls --remove --force {ACL}")[2], {*session.world.acls}) == (0, set())
+    assert (session.kcli("undo")[2], {*session.world.acls}) == (0, acls)
+
+
+def test_a_reset_fails_if_the_offsets_may_all_be_hidden(session):
+    session.world.committed["app"].clear()
+    assert session.kcli("groups reset app --to latest")[2] == 0
+    session.deny("describe_topics", ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    out, err, code = session.kcli("groups reset app --to latest")
+    assert ("This user can see no offsets of app" in out + err, code) == (True, 1)
+
+
 def test_a_script_says_that_it_has_replaced_a_value_and_records_that_one(session):
     session.after_next("describe_configs", lambda: session.script("set t retention.ms=5"))
     _, err, code = session.kcli(SET_RETENTION)
@@ -213,10 +264,7 @@ def test_undo_warns_that_a_group_has_consumed_more_since(session):
 @pytest.mark.parametrize("method", ["describe_topics", "describe_configs"])
 @pytest.mark.parametrize("code", [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNSUPPORTED_VERSION])
 def test_a_read_that_is_not_allowed_does_not_block_a_change(session, method, code):
-    def reject(*arguments, **options):
-        raise Refused(code)
-
-    setattr(session.world, method, reject)
+    session.deny(method, code)
     assert (session.kcli(SET_RETENTION)[2], session.retention) == (0, "604800000")
 
 

@@ -6,6 +6,8 @@ import sys
 
 import pytest
 
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
 from tests.support.terminal import Terminal, TerminalText
 from tests.support.world import Script, run
 
@@ -69,6 +71,109 @@ def test_a_script_on_the_same_terminal_is_not_asked(line, world, tmp_path, monke
 def test_nobody_is_asked_about_an_empty_topic(line, world, tmp_path, monkeypatch):
     Keyboard("", os.getpid(), monkeypatch)
     assert run(line.split(), world, tmp_path)[1:] == ("", 0)
+
+
+def deny(world, method):
+    def reject(*arguments, **options):
+        raise Refused(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+
+    setattr(world, method, reject)
+
+
+@pytest.mark.parametrize(
+    ("line", "denied", "warning"),
+    [
+        ("topics delete empty", "list_offsets", "The number of records in empty is unknown."),
+        ("topics delete rides", "list_groups", "Could not determine which groups consume these records."),
+        ("topics alter rides --partitions 2", "read_records", "could not be read, and may have keys"),
+        ("configs alter rides --add-config retention.ms=1d", "list_offsets", "an unknown number now"),
+        ("configs alter rides --add-config retention.ms=1d", "describe_configs", "1200 now"),
+        ("configs alter rides --delete-config retention.ms", "describe_configs", "may delete records: there are 1200"),
+        ("configs alter --broker-defaults --add-config log.retention.ms=1h", "list_topics", "may lose records"),
+        ("configs alter --broker-defaults --add-config log.retention.ms=1h", "describe_configs", "may lose records"),
+    ],
+)
+def test_an_unknown_effect_prompts_as_a_known_one_does(line, denied, warning, world, tmp_path, monkeypatch):
+    deny(world, denied)
+    Keyboard("n\n", os.getpid(), monkeypatch)
+    _, err, code = run(line.split(), world, tmp_path)
+    assert warning in err
+    assert ("[y/N]" in err, code) == (True, 1)
+
+
+def test_the_owner_of_a_topic_is_asked_before_an_unreadable_default_applies(world, tmp_path, monkeypatch):
+    world.mute.add(1)
+    Keyboard("n\n", os.getpid(), monkeypatch)
+    _, err, code = run(["configs", "alter", "rides", "--delete-config", "retention.ms"], world, tmp_path)
+    assert "The retention that will apply could not be read" in err
+    assert (code, world.settings["rides"]["retention.ms"]) == (1, "-1")
+
+
+def test_a_user_who_may_not_list_all_groups_is_told_so(world, tmp_path, monkeypatch):
+    world.has_denied = True
+    Keyboard("n\n", os.getpid(), monkeypatch)
+    err = run(["topics", "delete", "rides"], world, tmp_path)[1]
+    assert "Consumed by group billing.\nOther groups that this user cannot see may consume these records." in err
+
+
+def test_a_yes_does_not_cover_a_default_that_was_lowered_during_the_prompt(world, tmp_path, monkeypatch):
+    keyboard = Keyboard("y\n", os.getpid(), monkeypatch)
+
+    def lower_default_and_agree():
+        world.settings["1"]["log.retention.hours"] = "1"
+        return "y\n"
+
+    keyboard.readline = lower_default_and_agree
+    _, err, code = run(["configs", "alter", "rides", "--delete-config", "retention.ms"], world, tmp_path)
+    assert "The effect on the records of topic rides may have changed" in err
+    assert (code, world.settings["rides"]["retention.ms"]) == (1, "-1")
+
+
+@pytest.mark.parametrize("line", LOSSES)
+def test_records_are_not_counted_for_a_script(line, world, tmp_path):
+    assert run(line.split(), world, tmp_path)[2] == 0
+    assert "list_offsets" not in world.asked
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "topics --alter --topic many.* --partitions 2",
+        "topics --delete --topic many.*",
+        "configs alter --broker-defaults --add-config log.retention.ms=1h",
+    ],
+)
+def test_the_number_of_requests_does_not_grow_with_the_topics(line, tmp_path, monkeypatch):
+    def requests_for(topics):
+        home = tmp_path / str(topics)
+        home.mkdir()
+        script = Script(home)
+        script(WORLD)
+        for number in range(topics):
+            script(f"topic many-{number} 1:1:1\nlog many-{number} 0 0 30 1000 1")
+        Keyboard("y\n", os.getpid(), monkeypatch)
+        assert run(line.split(), script.world, home)[2] == 0
+        return script.world.asked
+
+    assert requests_for(2) == requests_for(20)
+
+
+def test_a_reset_of_a_streams_application_prompts_and_its_undo_lists_the_lost_topic(tmp_path, monkeypatch):
+    script = Script(tmp_path)
+    script(f"{WORLD}\ntopic billing-totals-changelog 1:1:1\nlog billing-totals-changelog 0 0 50")
+    world = script.world
+    reset = ["streams-application-reset", "--application-id", "billing", "--input-topics", "rides"]
+    Keyboard("n\ny\ny\n", os.getpid(), monkeypatch)
+    _, err, code = run(reset, world, tmp_path)
+    assert "This permanently deletes 50 records." in err
+    assert (code, world.committed["billing"]["rides", 0].offset) == (1, 5)
+
+    assert run(reset, world, tmp_path)[2] == 0
+    assert (world.committed["billing"]["rides", 0].offset, "billing-totals-changelog" in world.topics) == (0, False)
+
+    _, err, code = run(["undo"], world, tmp_path)
+    assert err.endswith("the internal topic billing-totals-changelog, which was deleted with its records\n")
+    assert (code, world.committed["billing"]["rides", 0].offset) == (0, 5)
 
 
 def test_an_interactive_shell_is_told_from_a_script(tmp_path):

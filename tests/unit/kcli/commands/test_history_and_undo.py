@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from kcli.changes.undo import DIFFERS
+from kcli_protocol.errors import ErrorCode
 from tests.support.schemas import validate
 from tests.support.world import Script, run
 
@@ -150,3 +152,51 @@ def test_undo_says_that_it_replaces_a_setting_of_somebody_else(kcli, tmp_path):
     journal_file(tmp_path, foreign).unlink()
     warning = f"segment.ms was changed again after {own['id']}. The undo overwrites that later value."
     assert kcli("undo --dry-run")[1].splitlines()[-1] == warning
+
+
+def test_a_script_learns_the_id_of_its_entry_or_that_there_is_none(kcli):
+    line = "configs alter orders --add-config segment.ms=1h --json"
+    assert kcli(line)[0]["journal"] == history(kcli)[0]["id"]
+    assert kcli(line)[0]["journal"] is None
+
+
+def test_undo_lists_a_secret_that_it_cannot_restore(kcli):
+    kcli.script("set 1 super.users=User:ann")
+    kcli("configs alter --broker 1 --add-config log.cleaner.threads=2,super.users=User:bob")
+    _, err, code = kcli("undo")
+    assert err.endswith(f"{DIFFERS}\n  super.users, whose previous value is secret or could not be read\n")
+    assert (code, [change["partlyUndone"] for change in history(kcli)]) == (0, [False, True])
+
+
+def test_undo_does_not_take_another_topic_for_the_deleted_one(kcli):
+    kcli("topics create users --partitions 12 --replication-factor 1 --config cleanup.policy=compact")
+    kcli("topics --delete --topic users|orders")
+    kcli.script("topic users 1:1:1")
+    kcli.script.world.settings["users"].clear()
+    out, err, code = kcli("undo")
+    assert (out, code) == ("Created topic orders, without records.\n", 1)
+    assert err.splitlines()[-1] == (
+        "  topic users (12 partitions, replication factor 1, cleanup.policy=compact): "
+        "another topic has this name (1 partition, replication factor 1)"
+    )
+    assert kcli("history")[0].splitlines()[2].endswith("(partly undone)")
+
+
+def test_a_resumed_manifest_is_newer_than_a_change_between_its_runs(kcli, tmp_path):
+    (tmp_path / "kafka.yaml").write_text("topics: {refunds: {partitions: 1}}\nacls: {billing: [read refunds]}")
+    kcli.script.world.refusals["create_acls"] = ErrorCode.POLICY_VIOLATION
+    assert kcli("manifest apply kafka.yaml --yes")[2] == 1
+    kcli("configs alter orders --add-config segment.ms=1h")
+    assert kcli("manifest apply kafka.yaml --yes")[2] == 0
+    assert [change["tool"] for change in history(kcli)] == ["manifest", "configs"]
+    assert kcli("undo --dry-run --json")[0]["tool"] == "manifest"
+
+
+def test_a_journal_that_cannot_be_listed_hides_no_other_one(kcli, tmp_path):
+    make_changes(kcli)
+    unlistable = journal_file(tmp_path, history(kcli)[0]).parent.with_name("acls")
+    unlistable.touch()
+    os.utime(unlistable, (0, 0))
+    out, err, code = kcli("history --json")
+    assert (len(out["changes"]), f"Cannot read {unlistable}" in err, code) == (3, True, 1)
+    assert kcli("undo --json")[0]["tool"] == "configs"
