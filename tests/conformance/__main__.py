@@ -97,6 +97,10 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("update: from kcli 0.3, node by node", updates.from_release(updates.VERSION_0_3, node_by_node=True)),
     ("update: from kcli 0.4, node by node", updates.from_release(updates.VERSION_0_4, node_by_node=True)),
     ("update: from kcli 0.5, node by node", updates.from_release(updates.VERSION_0_5, node_by_node=True)),
+    *(
+        (f"update: the journal of kcli 0.{number}", updates.journal_of_release(commit))
+        for number, commit in enumerate(updates.RELEASES, start=1)
+    ),
     ("kafka-python's own tests, on both brokers", kafka_python.as_client_of("4.3.1")),
     ("kafka-python's own tests, as a client of 2.1", kafka_python.as_client_of("2.1.0")),
     ("Java's clients, on both brokers", programs.walk("java")),

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Callable
@@ -13,7 +14,7 @@ from tests.support.broker import ROOT, Broker, kcli
 from tests.support.clients import create_topic, produce
 from tests.support.cluster import Cluster
 from tests.support.kafka import FormerKafkaBroker, KafkaBroker
-from tests.support.nodes import HOST, Node
+from tests.support.nodes import HOST, OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS, Node
 from tests.support.waiting import free_port, until
 from tests.support.workload import Workload
 
@@ -28,6 +29,36 @@ VERSION_0_2 = "ccaefbe0"
 VERSION_0_3 = "dbd761ab"
 VERSION_0_4 = "134de107"
 VERSION_0_5 = "74891b2f"
+RELEASES = (VERSION_0_1, VERSION_0_2, VERSION_0_3, VERSION_0_4, VERSION_0_5)
+BEFORE_CHANGES = (
+    "topics create orders --partitions 2 --config retention.ms=1d",
+    "topics create notes --partitions 3 --config cleanup.policy=compact",
+    "acls add --allow-principal User:ann --operation Read --topic archive",
+    *(
+        f"{tool}-groups --reset-offsets --group {group} --topic orders --to-earliest --execute"
+        for tool, group in (("consumer", "billing"), ("consumer", "audit"), ("share", "jobs"))
+    ),
+)
+# Each change, with the first release that has recorded it.
+JOURNALED_SINCE = {
+    "consumer-groups --reset-offsets --group billing --topic orders --to-latest --execute": VERSION_0_1,
+    "consumer-groups --delete --group audit": VERSION_0_1,
+    "share-groups --reset-offsets --group jobs --topic orders --to-latest --execute": VERSION_0_2,
+    "configs --alter --topic orders --add-config retention.ms=172800000,segment.bytes=9999999": VERSION_0_2,
+    "configs --alter --user ann --add-config producer_byte_rate=1000": VERSION_0_2,
+    "acls --add --allow-principal User:bob --operation Write --topic archive": VERSION_0_3,
+    "acls --remove --force --allow-principal User:ann --operation Read --topic archive": VERSION_0_2,
+    "features downgrade --feature transaction.version=1": VERSION_0_2,
+    "topics --create --topic refunds": VERSION_0_3,
+    "topics --delete --topic notes": VERSION_0_3,
+    "manifest apply kafka.yaml --yes": VERSION_0_3,
+}
+STATE_VIEWS = (
+    "manifest export",
+    "features describe",
+    "consumer-groups --describe --all-groups",
+    "share-groups --describe --group jobs",
+)
 
 
 def through_both_releases(bench: Bench) -> str:
@@ -105,6 +136,50 @@ def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
     return check
 
 
+def journal_of_release(commit: str) -> Callable[[Bench], str]:
+    """The command of a release of kcli makes changes. Today's command lists them, and undoes each by its id."""
+
+    def check(bench: Bench) -> str:
+        directory = bench.folder / f"journal-{commit}"
+        directory.mkdir()
+        paths = _check_out(commit, directory / "source")
+        (directory / "kafka.yaml").write_text(
+            "topics: {orders: {partitions: 2, segment.ms: 1d}, returns: {partitions: 1}}"
+        )
+        later_releases = RELEASES[RELEASES.index(commit) + 1 :]
+        changes = [line for line, first_release in JOURNALED_SINCE.items() if first_release not in later_releases]
+        with Broker(directory / "broker", SMALL_INTERNAL_TOPICS | OPEN_WITH_ACLS) as node:
+            for line in BEFORE_CHANGES:
+                _run(node, *line.split())
+            produce(node.bootstrap, "orders", [b"a", b"b", b"c"])
+            initial = _state(node)
+            old_entries = _history(node)
+            environment = {**os.environ, "PYTHONPATH": paths, "XDG_STATE_HOME": str(node.folder / "state")}
+            for line in changes:
+                command = [sys.executable, "-m", "kcli", *line.split(), "--bootstrap-server", node.bootstrap]
+                result = subprocess.run(command, cwd=directory, env=environment, capture_output=True, check=False)
+                assert result.returncode == 0, f"kcli {line}: {(result.stdout + result.stderr).decode()}"
+            entries = [entry for entry in _history(node) if entry not in old_entries]
+            assert len(entries) == len(changes), f"{len(changes)} changes have the entries {entries}"
+            assert _state(node) != initial
+            for tool, entry in entries:
+                _run(node, tool, "undo", entry, "--yes")
+            assert _state(node) == initial, f"{_state(node)} instead of {initial}"
+        return f"{len(entries)} changes are undone"
+
+    return check
+
+
+def _history(node: Node) -> list[tuple[str, str]]:
+    """The tool and the id of each entry, the newest first."""
+    return [(row["tool"], row["id"]) for row in json.loads(_run(node, "history", "--json"))["changes"]]
+
+
+def _state(node: Node) -> list[str]:
+    """What the changes touch, without the epoch of the features, which an undo does not restore."""
+    return [re.sub(r"Epoch: \d+", "", _run(node, *view.split())) for view in STATE_VIEWS]
+
+
 def _update(cluster: Cluster, load: Workload, *, node_by_node: bool) -> None:
     """While both versions run, all nodes are killed: then the controller asks the others for the ends of their logs."""
     nodes = cluster.nodes
@@ -134,21 +209,26 @@ def _wait_until_healthy(cluster: Cluster, load: Workload) -> None:
     until(lambda: (view := cluster.view()) is not None and not view.lagging, WAIT_S, "all replicas to be in sync")
 
 
-def _release(commit: str, source: Path) -> type[Node]:
-    """Nodes that run the code of a commit. Raises Skipped."""
+def _check_out(commit: str, source: Path) -> str:
+    """Write the files of a commit into a new directory, and return its PYTHONPATH. Raises Skipped."""
     archive = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
         raise Skipped(f"it needs a clone with the commit {commit}")
     source.mkdir()
     subprocess.run(["tar", "-x"], input=archive.stdout, cwd=source, check=True)
-    paths = [source, source / "server"] if (source / "server" / "kcli_server").is_dir() else [source]
+    return f"{source}{os.pathsep}{source / 'server'}" if (source / "server" / "kcli_server").is_dir() else str(source)
+
+
+def _release(commit: str, source: Path) -> type[Node]:
+    """Nodes that run the code of a commit. Raises Skipped."""
+    paths = _check_out(commit, source)
 
     class ReleasedBroker(Broker):
         def start_command(self) -> list[str]:
-            return [sys.executable, "-m", "kcli_server" if len(paths) > 1 else "server", str(self.config)]
+            return [sys.executable, "-m", "kcli_server" if os.pathsep in paths else "server", str(self.config)]
 
         def environment(self) -> dict[str, str]:
-            return {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, paths))}
+            return {**os.environ, "PYTHONPATH": paths}
 
     return ReleasedBroker
 
@@ -186,7 +266,7 @@ def _log_in(node: Node, user: str) -> None:
 
 
 def _run(node: Node, tool: str, *words: str) -> str:
-    result = kcli(tool, "--bootstrap-server", node.bootstrap, *words, XDG_STATE_HOME=str(node.folder / "state"))
+    result = kcli(tool, *words, "--bootstrap-server", node.bootstrap, XDG_STATE_HOME=str(node.folder / "state"))
     assert result.returncode == 0, f"kcli {tool} {' '.join(words)}: {(result.stdout + result.stderr).decode()}"
     return result.stdout.decode()
 
