@@ -80,6 +80,9 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[K
 
     Raises Failure: the user says no, the plan is out of date, or a request has failed for all keys.
     """
+    action = change.action if isinstance(change.action, str) else None
+    if action is not None:
+        options.report_journal_entry(None)
     if not change.new:
         return {}
     resources = change.resources
@@ -96,7 +99,6 @@ def carry_out(change: Change[Key, Value], prompt: Prompt | NoPrompt) -> Errors[K
     if not new:
         return skipped
     former = {**change.former, **current}
-    action = change.action if isinstance(change.action, str) else None
     recorder = Recorder(resources, action, change.topic_ids or {}, change.undoes)
     recorder.write_intention(former, new)
     delivery = Delivery(resources, former, new)

@@ -138,7 +138,7 @@ def output(body: Callable[..., Report]) -> Body:
 def report_journal_entry(entry: str | None) -> None:
     """Add the field `journal` to the data of the running command: the id for `kcli undo`, or None without an entry."""
     if context := click.get_current_context(silent=True):
-        context.meta[JOURNAL_ENTRY] = entry
+        context.meta[JOURNAL_ENTRY] = entry or context.meta.get(JOURNAL_ENTRY)
 
 
 def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> Report:
