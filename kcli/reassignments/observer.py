@@ -39,6 +39,7 @@ class Observer:
         self._metadata_source: int | None = None  # None: any broker
         # For each broker with several log directories, the replicas that it was last seen to move between them.
         self._relocating = dict[int, set[TopicPartition]]()
+        self._paths = defaultdict[int, set[str]](set)  # all log directories that each broker has ever described
         self.surveyed_topics: tuple[Topic, ...] = ()
 
     def observe(
@@ -129,16 +130,18 @@ class Observer:
         return log_dirs
 
     def log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:
-        """None if the broker does not respond, and no directories if the cluster does not describe them."""
+        """None if the broker does not respond or omits a directory; empty if the cluster does not describe them."""
         try:
             with self._admin.within(queries.QUERY_TIMEOUT_MS):
-                return self._admin.describe_log_dirs(broker, partitions=partitions)
+                directories = self._admin.describe_log_dirs(broker, partitions=partitions)
         except Failure as failure:
             if queries.is_transient(failure):
                 return None
             if is_not_offered(self._admin, failure):
                 return ()
             raise
+        self._paths[broker].update(directory.path for directory in directories)
+        return directories if len(directories) == len(self._paths[broker]) else None
 
 
 def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation) -> dict[int, set[TopicPartition]]:

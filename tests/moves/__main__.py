@@ -1,4 +1,4 @@
-"""python -m tests.moves: play many seeds of whole reassignments on the model, or one with its output (--seed S)."""
+"""python -m tests.moves: play many seeds of both campaigns on the model, or one with its output (--seed S)."""
 
 import argparse
 import sys
@@ -10,6 +10,7 @@ from pathlib import Path
 from kcli.printing import print_result
 from tests.moves.campaign import Campaign
 from tests.moves.layouts import SIZES
+from tests.moves.maintenance import Maintenance
 
 
 def size_of(seed):
@@ -23,22 +24,36 @@ def main():
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--seed", type=int)
     parser.add_argument("--size", choices=SIZES, help="default: by the seed")
+    parser.add_argument("--only", choices=["plans", "maintenance"])
     options = parser.parse_args()
     seeds = range(options.first, options.first + options.seeds) if options.seed is None else [options.seed]
+    campaigns = {
+        "plans": lambda seed, home: Campaign(seed, options.size or size_of(seed), home),
+        "maintenance": Maintenance,
+    }
+    names = [options.only] if options.only else campaigns
+    failures = [play(name, campaigns[name], seeds, explains=options.seed is not None) for name in names]
+    return 1 if any(failures) else 0
+
+
+def play(name, make_campaign, seeds, *, explains):
+    """Returns the number of seeds that have failed."""
     counts = Counter()
     for seed in seeds:
         with tempfile.TemporaryDirectory() as home:
-            campaign = Campaign(seed, options.size or size_of(seed), Path(home))
+            campaign = make_campaign(seed, Path(home))
             try:
                 campaign.play()
             except Exception as error:
                 counts["FAILED"] += 1
-                print_result(f"seed {seed}: {type(error).__name__}: {error}")
-                if options.seed is not None:
+                print_result(f"{name}, seed {seed}: {type(error).__name__}: {error}")
+                if explains:
                     traceback.print_exception(error)
         counts.update(campaign.counts)
-    print_result(f"{len(seeds)} seeds: " + ", ".join(f"{count} {name}" for name, count in sorted(counts.items())))
-    return 1 if counts["FAILED"] else 0
+    print_result(
+        f"{name}, {len(seeds)} seeds: " + ", ".join(f"{count} {kind}" for kind, count in sorted(counts.items()))
+    )
+    return counts["FAILED"]
 
 
 if __name__ == "__main__":

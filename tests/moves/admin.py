@@ -5,13 +5,17 @@ import functools
 
 from kcli.client.model import Broker, Cluster, Partition, Reassignment, Setting, Topic, TopicListing
 from kcli.client.model.moves import LogDirectory, StoredReplica
+from kcli.client.model.offsets import LogPosition
 from kcli.errors import Refused, Unreachable
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
+from tests.moves.cluster import MIN_ISR
 from tests.support.world import World
 
 SOURCES = {"broker": "DYNAMIC_BROKER_CONFIG", "topic": "DYNAMIC_TOPIC_CONFIG"}
-DEFAULTS = {"broker": {}, "topic": {"min.insync.replicas": "1"}}
+DEFAULTS = {"broker": {}, "topic": {MIN_ISR: "1"}}
 MAX_VALUE_BYTES = 32_767
+LEVEL_OF_4_2 = 29
 
 
 def request(method):
@@ -35,6 +39,12 @@ class ModelAdmin:
         self.interfere = interfere
         self.rows_read = 0
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *exception):
+        return None
+
     def within(self, timeout_ms):
         return contextlib.nullcontext()
 
@@ -42,10 +52,16 @@ class ModelAdmin:
         return "model"
 
     def describe_features(self):
-        return World().describe_features()
+        features = World().describe_features()
+        if self.cluster.has_cordons:
+            return features
+        older = [
+            row._replace(level=LEVEL_OF_4_2) if row.name == "metadata.version" else row for row in features.features
+        ]
+        return features._replace(features=tuple(older))
 
     @request
-    def describe_cluster(self, *, fenced=False):
+    def describe_cluster(self, *, fenced=False, controllers=False):
         alive = self.cluster.alive
         brokers = [Broker(id_, f"host{id_}", 9092, fenced=id_ not in alive) for id_ in sorted(self.cluster.disks)]
         return Cluster("model", min(alive), tuple(broker for broker in brokers if fenced or not broker.fenced))
@@ -144,6 +160,13 @@ class ModelAdmin:
             elif not self.cluster.move_to_disk(self.cluster.partition(key), disks[path]):
                 responses[key] = Refused(ErrorCode.REPLICA_NOT_AVAILABLE)
         return dict.fromkeys(moves) | responses
+
+    @request
+    def list_offsets(self, times):
+        """A record is a byte, and all records are older than any window."""
+        partitions = {key: self.cluster.partition(key) for key in times}
+        ends = {key: partition.size for key, partition in partitions.items() if partition}
+        return {key: LogPosition({EARLIEST: 0, LATEST: end}.get(times[key], -1)) for key, end in ends.items()}
 
     def _check_alive(self, broker):
         if broker not in self.cluster.alive:

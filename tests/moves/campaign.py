@@ -1,4 +1,4 @@
-"""One seed: operators apply plans and roll them back, while requests fail, brokers die and topics are deleted.
+"""One seed: operators apply plans and roll them back, while requests fail and the cluster is disturbed.
 
 In the end the troubles stop, and each operator repeats its command. Then the cluster has to be where they wanted it,
 apart from moves for which there is no room, and have the throttles that it had at the start.
@@ -12,9 +12,11 @@ from kcli.errors import Failure, Refused, Unreachable
 from kcli.reassignments.apply_options import ApplyOptions
 from kcli.reassignments.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
 from kcli.reassignments.plan.next_batch import NEVER, UNDER_REPLICATED
+from kcli.reassignments.stopping import Stop
 from kcli_protocol.errors import ErrorCode
 from tests.moves.admin import ModelAdmin
-from tests.moves.cluster import CORDONS, DELETE_DELAY_S
+from tests.moves.cluster import CORDONS, DELETE_DELAY_S, MIN_ISR
+from tests.moves.disturbances import TOOL_RATES, Disturbances
 from tests.moves.layouts import MB, build_cluster, build_plan, new_partitions
 from tests.moves.rules import Rules
 from tests.support.operator import Operator
@@ -23,7 +25,8 @@ ROUND_S = 5
 MAX_ROUNDS = 600  # of a run without troubles
 MAX_REPETITIONS = 3
 # The chance of each trouble in a round.
-TROUBLES = {"broker": 0.04, "topic": 0.03, "request": 0.1, "kill": 0.04, "interrupt": 0.04, "stop": 0.01}
+TROUBLES = {"topic": 0.03, "request": 0.1, "kill": 0.04, "interrupt": 0.04, "stop": 0.01}
+ROOM_CHANGES = ("dead brokers", "deleted topics", "bursts", "hidden directories")
 NO_ROOM = ("Not enough disk space", "The reassignment was cancelled:", "The plan has no safe order")
 
 
@@ -44,12 +47,24 @@ class Actor(Operator):
         self.plan = plan._replace(topic_ids=self.topic_ids)
         batch_size = rng.choice([2, 10, 50] if len(self.targets) < 100 else [50, 200])
         limits = {"batch_size": batch_size} | rng.choice([{}, {}, {"abort_on": NEVER}, {"abort_on": UNDER_REPLICATED}])
+        limits |= rng.choice([{}, {"broker_timeout_ms": 60_000}])
+        self.aborts = limits.get("abort_on") == UNDER_REPLICATED
         throttle = rng.choice([None, 10 * MB, 20 * MB, 40 * MB])
         self.options = ApplyOptions(limits, throttle, disk_limit=campaign.max_disk)
         self.may_change_throttles = throttle is not None
         self.is_rolling_back = False
         self.rejection = None
         self.trouble = None  # the requests until it, and the exception
+
+    @property
+    def cancels_by_itself(self):
+        return not (self.is_rolling_back or isinstance(self.job, Stop))
+
+    def play_round(self):
+        had_trouble = self.trouble is not None
+        self.step(1000 * self._campaign.cluster.now_s)
+        if self.run and self.options.throttle and not had_trouble:
+            self._campaign.rules.after_round(copy.key for copy in self.run.decision.moving)
 
     def _interfere(self, name, arguments, is_done):
         if not is_done:
@@ -94,6 +109,7 @@ class Campaign:
         self.has_writes = rng.random() < 0.5
         self.cluster = build_cluster(rng, size, self.max_disk, has_writes=self.has_writes)
         self.rules = Rules(self.cluster, self.max_disk)
+        self.disturbances = Disturbances(rng, self.cluster, self.rules, self.counts)
         self.standing = self._configs()
         partitions = [*self.cluster.partitions()]
         rng.shuffle(partitions)
@@ -112,8 +128,7 @@ class Campaign:
             for _ in range(self.rng.choice([0, 10, 40, 100])):
                 self._make_trouble()
                 self._round()
-            for broker in self.cluster.disks.keys() - self.cluster.alive:
-                self.cluster.start_broker(broker)
+            self.disturbances.recover()
             self._finish()
             for actor in self.actors:
                 self._judge(actor)
@@ -129,7 +144,7 @@ class Campaign:
 
     def _round(self):
         for actor in self.rng.sample(self.actors, len(self.actors)):
-            self._unless_killed(actor, lambda actor=actor: actor.step(1000 * self.cluster.now_s))
+            self._unless_killed(actor, actor.play_round)
         self.rules.check_disks(self.cluster.tick(ROUND_S))
         self.rules.check_throttles()
         self.counts["rounds"] += 1
@@ -145,8 +160,7 @@ class Campaign:
 
     def _make_trouble(self):
         rng = self.rng
-        if rng.random() < TROUBLES["broker"]:
-            self._kill_or_start_broker()
+        self.disturbances.strike()
         if rng.random() < TROUBLES["topic"] and len(self.cluster.topics) > 1:
             self._delete_or_replace_topic()
         for actor in self.actors:
@@ -173,13 +187,6 @@ class Campaign:
             while not actor.step(1000 * self.cluster.now_s):
                 self.rules.check_disks(self.cluster.tick(1))
             self.counts["stops"] += 1
-
-    def _kill_or_start_broker(self):
-        if dead := sorted(self.cluster.disks.keys() - self.cluster.alive):
-            self.cluster.start_broker(dead[0])
-        else:
-            self.cluster.kill_broker(self.rng.choice(sorted(self.cluster.alive)))
-            self.counts["dead brokers"] += 1
 
     def _delete_or_replace_topic(self):
         topic = self.rng.choice(sorted(self.cluster.topics))
@@ -254,8 +261,8 @@ class Campaign:
 
     def _may_lack_room(self, actor):
         """Whether anything but the plan's own moves, in their order, has taken room."""
-        is_disturbed = self.counts["dead brokers"] or self.counts["deleted topics"] or actor.is_rolling_back
-        return self.has_writes or len(self.actors) > 1 or is_disturbed
+        is_disturbed = any(self.counts[kind] for kind in ROOM_CHANGES)
+        return self.has_writes or len(self.actors) > 1 or is_disturbed or actor.is_rolling_back
 
     def _judge_configs(self):
         for actor in self.actors:
@@ -265,6 +272,11 @@ class Campaign:
         for actor in self.actors:
             if actor.plan.cordons and not (actor.is_rolling_back and not actor.rejection):
                 configs = {key: value for key, value in configs.items() if key[2] != CORDONS}
+        if self.counts["uses of Kafka's tool"]:
+            # The tool deletes standing throttles, and a run takes the tool's throttle for a standing one.
+            tool_values = {*map(str, TOOL_RATES), "999:0", "999:1"}
+            configs = {key: value for key, value in configs.items() if value not in tool_values}
+            self.standing = {key: value for key, value in self.standing.items() if key in configs or key[2] == MIN_ISR}
         if self._may_have_left_rates(configs):
             self.counts["rates that two journals could not restore"] += 1
             return

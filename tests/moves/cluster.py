@@ -10,6 +10,7 @@ from functools import lru_cache
 LEADER_RATE, FOLLOWER_RATE = "leader.replication.throttled.rate", "follower.replication.throttled.rate"
 LEADERS, FOLLOWERS = "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"
 DIRECTORY_RATE, CORDONS = "replica.alter.log.dirs.io.max.bytes.per.second", "cordoned.log.dirs"
+MIN_ISR = "min.insync.replicas"
 NETWORK_RATE = 200_000_000  # bytes per second of a broker without a throttle
 REFILL_RATE = 5_000_000  # bytes per second of a replica that its broker has lost
 DELETE_DELAY_S = 60  # file.delete.delay.ms
@@ -63,6 +64,7 @@ def _items(text):
 class ModelCluster:
     def __init__(self):
         self.now_s = 0
+        self.has_cordons = True
         self.disks = defaultdict(list)
         self.alive = set()
         self.topics = {}
@@ -110,6 +112,12 @@ class ModelCluster:
     def open_disks(self, broker):
         cordons = self.configs["broker", str(broker)].get(CORDONS, "").split(",")
         return [disk for disk in self.disks[broker] if "*" not in cordons and disk.path not in cordons]
+
+    def lacking(self, disk):
+        """The bytes that the replicas on a disk have yet to copy."""
+        partitions = filter(None, map(self.partition, self.hosted[disk.broker]))
+        logs = ((row, copies.get(disk.broker)) for row in partitions for copies in (row.logs, row.futures))
+        return sum(partition.size - log.size for partition, log in logs if log and log.disk is disk)
 
     def _create_log(self, partition, broker):
         """Like Kafka, it takes the directory with the fewest logs, however full that is."""

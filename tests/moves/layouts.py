@@ -2,7 +2,7 @@
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
-from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADERS, Disk, ModelCluster, ModelPartition
+from tests.moves.cluster import FOLLOWER_RATE, FOLLOWERS, LEADERS, MIN_ISR, Disk, ModelCluster, ModelPartition
 
 MB = 1_000_000
 # Brokers, and partitions.
@@ -20,6 +20,8 @@ def build_cluster(rng, size, max_disk, *, has_writes):
         count = min(partitions, rng.choice([1, 3, 6, 24]))
         name = f"topic{len(cluster.topics)}"
         cluster.create_topic(name, new_partitions(rng, cluster, name, count, has_writes=has_writes))
+        if len(cluster.topics[name][0].replicas) > 1 and rng.random() < 0.5:
+            cluster.configs["topic", name][MIN_ISR] = "2"
         partitions -= count
     for disks in cluster.disks.values():
         for disk in disks:

@@ -2,7 +2,7 @@
 
 import math
 
-from tests.moves.cluster import CORDONS, DIRECTORY_RATE
+from tests.moves.cluster import CORDONS, DIRECTORY_RATE, MIN_ISR
 
 
 class Rules:
@@ -11,12 +11,22 @@ class Rules:
         self._max_disk = max_disk
         # For each copy that an operator has begun with a throttle: the rate, and the brokers that were alive then.
         self._throttled = {}
+        self._lifted = set()  # the copies whose throttle somebody else has changed since their run's last round
+
+    def note_lifted_throttles(self):
+        self._lifted.update(self._throttled)
+
+    def after_round(self, partitions):
+        """A throttled run has looked at these moves of its own, and all its requests have had responses."""
+        self._lifted.difference_update(partitions)
 
     def before_request(self, actor, name, arguments):
         if name == "alter_partition_reassignments":
             for key, target in arguments[0].items():
                 if target is not None:
                     self._check_move(actor, key, target)
+                elif actor.cancels_by_itself and key in self._cluster.moving:
+                    self.check_cancellation(self._cluster.moving[key], is_aborting=actor.aborts)
         elif name == "alter_replica_log_dirs" and actor.options.throttle:
             broker, paths = arguments
             for key, path in paths.items():
@@ -38,13 +48,31 @@ class Rules:
         # So the racks of a partition are at all times those before the plan, those after it, or both.
         assert {*target} in ({*actor.targets[key]}, {*actor.original[key]}), f"{key} takes a detour to {target}"
         self._throttled.pop(key, None)
+        self._lifted.discard(key)
         if actor.options.throttle:
             self._throttled[key] = (actor.options.throttle, {*self._cluster.alive})
+
+    def check_cancellation(self, partition, *, is_aborting=False):
+        """A run needs a reason to cancel a move, and must leave min.insync.replicas."""
+        cluster = self._cluster
+        if cluster.stale_metadata:  # the run cannot know the ISR
+            return
+        remaining = {*partition.isr} - {*partition.adding}
+        min_isr = int(cluster.configs["topic", partition.key[0]].get(MIN_ISR, 1))
+        assert remaining == {*partition.isr} or len(remaining) >= min_isr, (
+            f"cancelling {partition.key} leaves fewer than min.insync.replicas"
+        )
+        disks = [disk for broker in (*partition.adding, *partition.futures) for disk in cluster.disks[broker]]
+        is_filling_disk = any(disk.used + cluster.lacking(disk) > self._max_disk * disk.capacity for disk in disks)
+        has_dead_broker = not cluster.alive.issuperset(partition.replicas)
+        assert is_aborting or is_filling_disk or has_dead_broker, f"{partition.key} is cancelled without a reason"
 
     def check_throttles(self):
         """No copy is faster than its operator has allowed, whatever has become of that operator's process."""
         for key, partition in self._cluster.moving.items():
-            limit, brokers = self._throttled.get(key, (None, set()))
+            if key in self._lifted or key not in self._throttled:
+                continue
+            limit, brokers = self._throttled[key]
             copying = {*partition.adding} - {*partition.isr}
             sides = [(broker, "follower") for broker in copying]
             if copying and partition.leader not in partition.adding:
@@ -57,8 +85,11 @@ class Rules:
                     )
 
     def check_disks(self, grown_logs):
-        """A disk with a growing copy passes its limit only by what producers have written since that copy began."""
-        for log in grown_logs:
+        """A disk with a growing copy passes its limit only by what producers have written since that copy began.
+
+        A run cannot watch a disk that its broker hides.
+        """
+        for log in (log for log in grown_logs if not log.disk.is_hidden):
             disk = log.disk
             copied = disk.used - (disk.written - log.written_before)
             is_empty = log.size <= disk.written - log.written_before

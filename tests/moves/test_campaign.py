@@ -1,8 +1,9 @@
-"""A sample of the campaign. `make moves` plays a thousand seeds, with clusters of up to 100 brokers."""
+"""A sample of the campaigns. `make moves` plays a thousand seeds, with clusters of up to 100 brokers."""
 
 import pytest
 
 from tests.moves.campaign import Campaign
+from tests.moves.maintenance import Maintenance
 from tests.support.thorough import seeds
 
 
@@ -14,3 +15,8 @@ def test_the_rules_hold_after_every_step_on_a_small_cluster(seed, tmp_path):
 @pytest.mark.parametrize("seed", seeds(1, thorough=10))
 def test_the_rules_hold_after_every_step_on_up_to_thirty_brokers(seed, tmp_path):
     Campaign(seed, "medium", tmp_path).play()
+
+
+@pytest.mark.parametrize("seed", seeds(4, thorough=40))
+def test_a_sequence_of_commands_keeps_the_rules_beside_a_scheduled_balance(seed, tmp_path):
+    Maintenance(seed, tmp_path).play()

@@ -164,6 +164,18 @@ def test_one_broker_with_stale_metadata_fails_no_move(story):
     assert not story.finish(story.ann).failed
 
 
+def test_no_move_to_a_broker_begins_while_it_omits_a_log_directory(story):
+    story.topic("t", (0,), (0,))
+    story.ann.apply(plan(t=[(1,), (1,)]), options(50, batch_size=1))
+    story.play(1, story.ann)
+    story.cluster.disks[1][0].is_hidden = True
+    story.play(30, story.ann)
+    assert story.replicas("t") == [(1,), (0,)]
+    assert "broker 1, which does not respond, or omits a log directory" in "".join(story.ann.output)
+    story.cluster.disks[1][0].is_hidden = False
+    assert story.finish(story.ann).data["outcome"] == "done"
+
+
 def test_a_run_whose_moves_were_all_cancelled_elsewhere_starts_no_more(story):
     story.topic("t", (0,), (0,))
     story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))

@@ -80,5 +80,5 @@ class RoundView:
         if broker is None:
             return None
         problem = "has an offline log directory" if broker in self.cluster.controller.alive else "is not alive"
-        problem = "does not respond" if broker in self.cluster.silent else problem
+        problem = "does not respond, or omits a log directory" if broker in self.cluster.silent else problem
         return Wait(f"broker {broker}, which {problem}", self.goal.pace.broker_timeout_ms, broker)

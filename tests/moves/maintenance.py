@@ -1,0 +1,214 @@
+"""One seed: an operator types a sequence of commands on a disturbed cluster, and cron runs `balance` between them.
+
+The commands run as typed. Whenever they sleep, the model's time passes, and other commands may run beside them.
+"""
+
+import json
+import math
+from collections import Counter
+from random import Random
+from unittest import mock
+
+from tests.moves.admin import ModelAdmin
+from tests.moves.disturbances import Disturbances
+from tests.moves.layouts import MB, build_cluster, new_partitions
+from tests.moves.rules import Rules
+from tests.support.world import run
+
+COMMANDS = 5
+MAX_DISK = 0.95
+THROTTLE = 20 * MB
+ROUND_S = 5
+MAX_COMMAND_S = 3600
+START_NS = 1_800_000_000 * 10**9
+# The chance of each event in a round.
+CHANCES = {"stop": 0.04, "demote": 0.04, "topic": 0.03}
+
+
+class Maintenance:
+    """`counts` says what has happened. `play` raises AssertionError."""
+
+    def __init__(self, seed, home):
+        self.rng = rng = Random(seed)
+        self.counts = Counter()
+        self.cluster = build_cluster(rng, "small", MAX_DISK / 2, has_writes=False)
+        self.cluster.has_cordons = rng.random() < 0.5
+        self.rules = Rules(self.cluster, MAX_DISK)
+        self.disturbances = Disturbances(rng, self.cluster, self.rules, self.counts)
+        self.drained = set()
+        self.demoted = set()
+        self.transcript = []
+        self._home = home
+        self._admin = ModelAdmin(self.cluster, self._check_request)
+        self._running = []  # the command that the operator waits for, and one that runs beside it
+        self._unhealthy = set()  # the brokers that the running command has never seen healthy
+        self._was_undisturbed = True  # during the running command
+        self._last_errors = []
+        self._is_stopped = False
+        self._time_s = 0.0
+        self._deadline_s = 0
+
+    def play(self):
+        with (
+            mock.patch("time.sleep", self._sleep),
+            mock.patch("time.monotonic", self._monotonic),
+            mock.patch("time.time_ns", self._time_ns),
+        ):
+            try:
+                for _ in range(COMMANDS):
+                    self.rng.choice([self._drain, self._demote, self._end, self._end, self._balance_leaders])()
+                    for _ in range(self.rng.choice([0, 2, 20])):
+                        self._pass_round()
+                    self._type("balance", "--throttle", THROTTLE)
+            except AssertionError as error:
+                error.add_note("\n".join(self.transcript[-40:]))
+                raise
+
+    # -- the commands, and what their success promises
+
+    def _drain(self):
+        broker = self.rng.choice(sorted(self.cluster.disks))
+        data = self._type("drain", broker, "--throttle", THROTTLE)
+        if data is None:
+            self._roll_back()
+            return
+        left = [partition.key for partition in self.cluster.partitions() if broker in partition.replicas]
+        assert not left or self.cluster.stale_metadata, f"drain has succeeded, and broker {broker} still has {left}"
+        self.drained.add(broker)
+
+    def _roll_back(self):
+        """The line that a failed run prints has no options, and still has to be throttled."""
+        if words := [line.split() for line in self._last_errors if line.startswith("Roll back with:")]:
+            self._type(*words[0][words[0].index("reassign") + 1 :])
+
+    def _demote(self):
+        broker = self.rng.choice(sorted(self.cluster.disks))
+        if self._type("demote", broker) is not None:
+            led = [partition.key for partition in self.cluster.partitions() if partition.leader == broker]
+            assert not led or self.cluster.stale_metadata, f"demote has succeeded, and broker {broker} leads {led}"
+            self.demoted.add(broker)
+
+    def _end(self):
+        ends = [*(("drain", broker) for broker in self.drained), *(("demote", broker) for broker in self.demoted)]
+        if not ends:
+            return
+        command, broker = self.rng.choice(sorted(ends))
+        (self.drained if command == "drain" else self.demoted).remove(broker)
+        before = {partition.key: {*partition.replicas} for partition in self.cluster.partitions()}
+        was_moving = bool(self.cluster.moving)
+        if self._type(command, broker, "--end") is not None and command == "demote":
+            self._check_leaders({broker})
+        if not was_moving:
+            moved = [key for key, brokers in before.items() if {*self.cluster.partition(key).replicas} != brokers]
+            assert not moved, f"{command} --end has moved {moved}"
+
+    def _balance_leaders(self):
+        if self._type("balance", "--leaders-only") is not None:
+            self._check_leaders(self.cluster.disks.keys() - self.demoted)
+
+    def _check_leaders(self, brokers):
+        """A disturbance during the command may have moved a leader that the command had elected."""
+        if self._was_undisturbed:
+            partitions = [row for row in self.cluster.partitions() if row.replicas[0] in brokers and not row.is_moving]
+            wrong = [partition.key for partition in partitions if partition.leader != partition.replicas[0]]
+            assert not wrong, f"the command has succeeded, and the preferred replica does not lead {wrong}"
+
+    def _type(self, *words):
+        """Run a command, and return its data if it has succeeded."""
+        line = ["reassign", *map(str, words), "--yes", "--output", "json"]
+        line += [] if words[0] == "stop" else ["--interval", str(1000 * ROUND_S)]
+        if not self._running:
+            self._is_stopped = False
+            self._deadline_s = self._time_s + MAX_COMMAND_S
+            self._unhealthy = self._unhealthy_brokers()
+            self._was_undisturbed = not (self._unhealthy or self.cluster.stale_metadata)
+        self.transcript.append(f"{self.cluster.now_s} s: kcli {' '.join(line)}")
+        self._running.append(words)
+        output, errors, code = run(line, self._admin, self._home)
+        self._running.pop()
+        self._last_errors = errors.splitlines()
+        self.transcript += [*(f"  {text}" for text in self._last_errors if not text.startswith("[")), f"  exit {code}"]
+        self.counts[f"{words[0]} with exit code {code}"] += 1
+        return None if code else json.loads(output)
+
+    # -- what must hold at every request
+
+    def _unhealthy_brokers(self):
+        cluster = self.cluster
+        hiding = {disk.broker for disks in cluster.disks.values() for disk in disks if disk.is_hidden and disk.used}
+        refilling = {broker for key, broker in cluster.refilling if broker not in cluster.partition(key).isr}
+        return (cluster.disks.keys() - cluster.alive) | hiding | refilling
+
+    def _check_request(self, name, arguments, is_done):
+        command = self._running[-1]
+        if is_done and name == "alter_partition_reassignments" and command[0] != "stop":
+            for key in arguments[0].keys() & self.cluster.moving.keys():
+                self._check_throttle(self.cluster.moving[key])
+        elif not is_done and name == "alter_partition_reassignments":
+            for key, target in arguments[0].items():
+                self._check_reassignment(command, self.cluster.partition(key), target)
+        elif not is_done and name == "elect_leaders" and command[0] == "balance":
+            for partition in map(self.cluster.partition, arguments[1]):
+                is_needless = not self.demoted.issuperset(partition.isr) and partition.leader != partition.replicas[0]
+                assert not (is_needless and partition.replicas[0] in self.demoted), (
+                    f"balance elects a demoted broker for {partition.key}"
+                )
+
+    def _check_reassignment(self, command, partition, target):
+        if target is None:
+            if command[0] not in ("stop", "rollback") and partition.is_moving:
+                self.rules.check_cancellation(partition)
+            return
+        assert not self._is_stopped or command[0] == "stop", f"{partition.key} begins to move after stop"
+        receivers = {*target} - {*partition.replicas}
+        if command[0] != "rollback":
+            assert receivers.isdisjoint(self.drained), f"{command[0]} moves {partition.key} to a drained broker"
+        if command[0] == "balance" and not self.cluster.stale_metadata:
+            assert receivers.isdisjoint(self._unhealthy), f"balance moves {partition.key} to an unhealthy broker"
+
+    def _check_throttle(self, partition):
+        for broker in self.cluster.alive.intersection(partition.adding):
+            rate = self.cluster.throttle(partition, broker, "follower")
+            assert (rate or math.inf) <= THROTTLE, f"{partition.key} begins to move with a throttle of {rate}"
+
+    # -- time
+
+    def _monotonic(self):
+        return self._time_s
+
+    def _time_ns(self):
+        return START_NS + int(self._time_s * 10**9)
+
+    def _sleep(self, seconds):
+        end_s = self._time_s + seconds
+        assert end_s < self._deadline_s, "a command does not end"
+        while self.cluster.now_s + ROUND_S <= end_s:
+            self._pass_round()
+        self._time_s = max(self._time_s, end_s)
+
+    def _pass_round(self):
+        self.rules.check_disks(self.cluster.tick(ROUND_S))
+        self._time_s = max(self._time_s, self.cluster.now_s)
+        self.counts["rounds"] += 1
+        self.disturbances.strike()
+        self._unhealthy &= self._unhealthy_brokers()
+        self._was_undisturbed &= not (self._unhealthy_brokers() or self.cluster.stale_metadata)
+        if self.rng.random() < CHANCES["topic"]:
+            self._create_topic()
+        if len(self._running) == 1 and self.cluster.moving:
+            self._type_beside_the_run()
+
+    def _create_topic(self):
+        """Kafka places a new topic on any broker without a cordon."""
+        name = f"topic{len(self.cluster.topics)}"
+        [partition] = new_partitions(self.rng, self.cluster, name, 1, has_writes=False)
+        partition.size = 0
+        if all(broker in self.cluster.alive and self.cluster.open_disks(broker) for broker in partition.replicas):
+            self.cluster.create_topic(name, [partition])
+            self.counts["new topics"] += 1
+
+    def _type_beside_the_run(self):
+        if self.rng.random() < CHANCES["stop"]:
+            self._is_stopped = self._type("stop") is not None
+        elif self.rng.random() < CHANCES["demote"] and not self._is_stopped:
+            self._demote()
