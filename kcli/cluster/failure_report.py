@@ -1,18 +1,26 @@
-"""What the report of a failed test says about a cluster: the last requests with errors, and the nodes' warnings."""
+"""What the report of a failed test says about a cluster: the requests with errors, and the nodes' warnings.
+
+Clients retry, so equal entries are folded into one line. If many remain, the first one, which is often the cause, is
+shown with the last ones.
+"""
 
 import os
 import re
-from collections import deque
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_folder import RUNNING, NodeFolder
+from kcli.cluster.recorded_request import RecordedRequest
 from kcli.cluster.recording import Recording
+from kcli.text.units import count_of
 
 MAX_REQUESTS, MAX_REQUEST_CHARACTERS, MAX_LINES_PER_NODE = 20, 300, 30
 # Every member of a classic group gets this error once, as a part of joining.
 USUAL_ERRORS = ["MEMBER_ID_REQUIRED"]
 # A log entry begins with its time and level. Other lines are tracebacks, or say why the node has ended.
 ENTRY_START = re.compile(r"\[[^]]+\] ([A-Z]+) ")
+TIME = re.compile(r"^\[[^]]+\]")
 QUIET_LEVELS = ("DEBUG", "INFO")
 
 
@@ -32,9 +40,7 @@ class FailureReport:
     def text(self) -> str:
         requests = [request for request in self._recording.take() if request.errors != USUAL_ERRORS or request.faults]
         lines = [f"Requests with errors: {len(requests)}" if requests else "No request has had an error."]
-        if len(requests) > MAX_REQUESTS:
-            lines[0] += f"; the last {MAX_REQUESTS}:"
-        lines += [f"  {_shortened(str(request))}" for request in requests[-MAX_REQUESTS:]]
+        lines += [f"  {line}" for line in request_lines(requests)]
         warnings = [
             f"  node {folder.node}: {line}" for folder in self._logging_nodes() for line in self._warnings(folder)
         ]
@@ -49,16 +55,57 @@ class FailureReport:
     def _logging_nodes(self) -> list[NodeFolder]:
         return [folder for folder in self.cluster.folders() if os.path.exists(folder.log)]
 
-    def _warnings(self, folder: NodeFolder) -> deque[str]:
-        lines = deque[str](maxlen=MAX_LINES_PER_NODE)
+    def _warnings(self, folder: NodeFolder) -> list[str]:
         with open(folder.log, "rb") as file:
             file.seek(self._log_sizes.get(folder.node, 0))
-            for raw_line in file:
-                line = raw_line.decode(errors="replace").rstrip()
-                entry = ENTRY_START.match(line)
-                if line and (entry is None or entry[1] not in QUIET_LEVELS):
-                    lines.append(line)
-        return lines
+            return warning_lines(line.decode(errors="replace").rstrip() for line in file)
+
+
+def request_lines(requests: Iterable[RecordedRequest]) -> list[str]:
+    """Requests are equal if one client gets the same errors for the same API from the same node."""
+    entries = ((_identity(request), _shortened(str(request))) for request in requests)
+    return _first_and_last(_folded(entries), MAX_REQUESTS)
+
+
+def _identity(request: RecordedRequest) -> Hashable:
+    errors = tuple((error, *rows) for error, rows in request.error_rows.items())
+    return request.node, request.client_id, request.principal, request.api, request.outcome, errors, *request.faults
+
+
+def warning_lines(log: Iterable[str]) -> list[str]:
+    """The warnings and errors in the lines of a log. Entries are equal if they differ only in their time."""
+    entries = ((TIME.sub("", entry), entry) for entry in _warning_entries(log))
+    return _first_and_last([line for entry in _folded(entries) for line in entry.split("\n")], MAX_LINES_PER_NODE)
+
+
+def _warning_entries(log: Iterable[str]) -> Iterator[str]:
+    """Each warning or error, with the lines of its traceback."""
+    lines: list[str] = []
+    for line in filter(None, log):
+        start = ENTRY_START.match(line)
+        if start and lines:
+            yield "\n".join(lines)
+            lines = []
+        if start is None or start[1] not in QUIET_LEVELS:
+            lines.append(line)
+    if lines:
+        yield "\n".join(lines)
+
+
+def _folded(entries: Iterable[tuple[Hashable, str]]) -> list[str]:
+    """The text of the first entry of each identity, with the number of entries that have this identity."""
+    texts: dict[Hashable, str] = {}
+    counts = Counter[Hashable]()
+    for identity, text in entries:
+        texts.setdefault(identity, text)
+        counts[identity] += 1
+    return [text if counts[identity] == 1 else f"{counts[identity]} times: {text}" for identity, text in texts.items()]
+
+
+def _first_and_last(lines: Sequence[str], limit: int) -> list[str]:
+    if len(lines) <= limit:
+        return list(lines)
+    return [lines[0], f"... {count_of(len(lines) - limit, 'more line')} ...", *lines[1 - limit :]]
 
 
 def _shortened(line: str) -> str:
