@@ -16,6 +16,8 @@ from zipfile import ZipFile
 
 import pytest
 
+from tests.support.pages import code_blocks
+
 ROOT = Path(__file__).parent.parent
 SECONDS = 120  # for one step
 NO_INDEX = re.compile(r"from versions: none|Failed to fetch|Connection|Temporary failure")
@@ -142,6 +144,7 @@ def test_a_wheel_brings_nothing_but_kclis_names(wheel: Path) -> None:
     assert packages == {"kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server"}
     assert "kcli/schemas/output/topics.schema.json" in names  # a link in the repository, files for its users
     assert "kcli_schemas/include/confluent/meta.proto" in names
+    assert "kcli/py.typed" in names
     assert "kcli/monitor/page/uplot/LICENSE" in names
 
 
@@ -172,6 +175,18 @@ def test_pip_installs_it_beside_an_application(environment: Path, tmp_path: Path
     programs = environment / "bin"
     subprocess.run([programs / "python", "-c", "import fastapi; fastapi.FastAPI()"], check=True, timeout=SECONDS)
     run_beside_a_project(SMALL_JOB + MAIN_JOBS, programs, tmp_path)
+
+
+def test_the_testing_guides_installation_keeps_the_versions_of_an_application(wheel: Path, tmp_path: Path) -> None:
+    run(sys.executable, "-m", "venv", tmp_path)
+    pip = tmp_path / "bin" / "python", "-m", "pip"
+    run(*pip, "install", "--no-compile", "fastapi==0.115.6", "opentelemetry-proto==1.29.0", "protobuf==5.29.3")
+    versions = set(tmp_path.glob("lib/*/site-packages/*.dist-info"))
+    commands = code_blocks((ROOT / "docs/guides/test-your-application.md").read_text(), "shell")[0]
+    script = f"cd {tmp_path}; . bin/activate\n{commands.replace('~/kcli', f'--no-compile {wheel}')}"
+    run("bash", "-ec", script)
+    assert versions < set(tmp_path.glob("lib/*/site-packages/*.dist-info"))
+    run(*pip, "check")
 
 
 def test_uv_installs_it_as_a_tool(wheel: Path, tmp_path: Path) -> None:

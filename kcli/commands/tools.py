@@ -10,6 +10,7 @@ import shutil
 import sys
 import sysconfig
 from collections.abc import Sequence
+from pathlib import Path
 from typing import NamedTuple
 
 import click
@@ -29,6 +30,7 @@ EXAMPLES = """
 PROGRAM = "kcli"
 SUFFIX = ".sh"
 BACKUP_SUFFIX = ".before-kcli"  # of files that --force has renamed
+CACHE_TAG = "CACHEDIR.TAG"  # marks a cache, by the Cache Directory Tagging Specification
 MARK = b"made by 'kcli tools install'"
 SCRIPT = """#!/bin/sh
 # {name} as a command of kcli, {mark}.
@@ -113,7 +115,8 @@ def install(directory: str, force: bool, no_suffix: bool) -> Report:
         text += f"{len(foreign)} scripts were not changed, since they need a JVM: {', '.join(foreign)}.\n"
     backups = [name + BACKUP_SUFFIX for name in to_rename]
     data = {"directory": directory, "installed": installed, "kept": backups, "left": foreign}
-    return Report(text, data, advice=_path_advice(directory, installed[0]))
+    advice = filter(None, (_cache_warning(program), _path_advice(directory, installed[0])))
+    return Report(text, data, advice="\n".join(advice) or None)
 
 
 @command.command(examples="kcli tools uninstall ~/bin")
@@ -157,7 +160,8 @@ def _program() -> str:
         if os.path.basename(path) == PROGRAM and os.access(path, os.X_OK) and os.path.isfile(path):
             return os.path.abspath(path)
     raise Failure(
-        f"There is no command {PROGRAM} that belongs to {sys.executable}", "Install it: pip install kcli-kafka"
+        f"There is no command {PROGRAM} that belongs to {sys.executable}",
+        "Install it from its checkout: pipx install .",
     )
 
 
@@ -206,6 +210,18 @@ def _script(name: str) -> Script:
 
 def _data(script: Script) -> dict[str, object]:
     return {"isKcli" if name == "is_kcli" else name: value for name, value in script._asdict().items()}
+
+
+def _cache_warning(program: str) -> str | None:
+    """A warning if `program` is in an environment that uvx or pipx run may delete; None otherwise."""
+    # uv also tags every environment itself, so the search begins above bin/ and the environment.
+    for directory in Path(program).resolve().parents[2:]:
+        if os.path.exists(directory / CACHE_TAG):
+            return (
+                f"Warning: the commands run kcli from the cache {directory}, and stop working when that is cleaned.\n"
+                "Install kcli with pipx install or uv tool install, and run this command again."
+            )
+    return None
 
 
 def _path_advice(directory: str, name: str) -> str | None:

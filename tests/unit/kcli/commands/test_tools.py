@@ -41,6 +41,16 @@ def test_scripts_run_kcli(tmp_path: Path) -> None:
     assert sorted(os.listdir(place)) == sorted((*kafka_scripts.FILES, *confluent_scripts.FILES))
 
 
+def test_installing_from_a_cache_prints_a_warning(tmp_path: Path) -> None:
+    line = "'my env/bin/kcli' tools install new"
+    (tmp_path / "my env").mkdir()
+    (tmp_path / "my env" / "CACHEDIR.TAG").touch()
+    assert called(line, tmp_path, f"{tmp_path}/new:").stderr == ""
+    (tmp_path / "CACHEDIR.TAG").touch()
+    warning = called(line, tmp_path, f"{tmp_path}/new:").stderr
+    assert warning.startswith(f"Warning: the commands run kcli from the cache {tmp_path}, ")
+
+
 def test_advice_about_path_comes_after_the_result(tmp_path: Path) -> None:
     first, second = called("'my env/bin/kcli' tools install new 2>&1", tmp_path).stdout.splitlines()
     assert first.startswith("50 commands are in ")
