@@ -18,8 +18,8 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Self, Unpack
 
-from kcli.client.connection import properties
 from kcli.cluster import (
+    client_configs,
     guard,
     leaders,
     log_cleanup,
@@ -35,7 +35,7 @@ from kcli.cluster.calls_from_tests import checked_timeout, fails_at_caller
 from kcli.cluster.fault_text import untrue_error_notice
 from kcli.cluster.faults import Fault, FaultOptions, Selection
 from kcli.cluster.kafka_python_clients import KafkaPythonClients
-from kcli.cluster.local_cluster import CERTIFICATE, LocalCluster
+from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.node_settings import NodeAddresses
@@ -127,26 +127,13 @@ class Cluster:
         user      "admin" is a super user; "user" and all others have only the permissions that ACLs grant
         password  required for users that a manifest or the test has created
         """
-        if not self._is_secure:
-            return {"bootstrap.servers": self.bootstrap}
-        if password is None:
-            password = security_settings.password_of(properties.load(str(self.client_properties(user))))
-        return {
-            "bootstrap.servers": self.bootstrap,
-            "security.protocol": security_settings.CLIENTS,
-            "ssl.ca.location": os.path.join(self._cluster.path, CERTIFICATE),
-            "sasl.mechanism": security_settings.MECHANISM,
-            "sasl.username": user,
-            "sasl.password": password,
-        }
+        return client_configs.librdkafka_config(self._cluster, user, password)
 
     def client_properties(self, user: str = security_settings.ADMIN) -> Path:
         """Return the client properties file of a secured cluster's user, for Java clients and --command-config."""
         if not self._is_secure:
             raise Failure("The cluster has no users: start it with secure=True.")
-        if user not in (users := self._cluster.users()):
-            raise Failure(f"The cluster has no stored password for '{user}', only for {' and '.join(users)}.")
-        return Path(self._cluster.client_properties(user))
+        return Path(client_configs.stored_properties(self._cluster, user))
 
     @fails_at_caller
     def producer(

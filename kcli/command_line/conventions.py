@@ -150,6 +150,9 @@ OLD_SPELLINGS: dict[str, dict[str, str | None]] = {
 NEWER_OPTIONS: dict[str, tuple[str, ...]] = {
     "*": ("--help-all", "--wait"),
     "cluster up": ("--until-offset", "--api-versions"),
+    "cluster run": (
+        "--controller-port", "--host", "--advertised-host", "--since", "--schemas", "--max-size",
+    ),
     "cluster fault": ("--release", "--truncate", "--hold"),
     "cluster wait": ("--times",),
     "cluster pull": ("--until-offset",),

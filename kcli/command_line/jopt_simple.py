@@ -148,6 +148,10 @@ class OptionalValue(click.Option):
         super().__init__(*args, **rest)
         self.bare = bare
 
+    def is_value(self, word: str) -> bool:
+        """Whether the word after the option is its value. A word with a dash is one only if it is a negative number."""
+        return not word.startswith("-") or word[1:].isdigit()
+
 
 def _integer(bits: int) -> Callable[[str | int], int]:
     """Make a parser of numbers as Java reads them: ASCII digits, one sign, a width."""
@@ -568,9 +572,7 @@ def take_value(option: click.Option, token: str, rest: list[str], given: Given) 
         negative = [spelled for spelled in option.secondary_opts if spelled.lstrip("-") == token.lstrip("-")]
         return negative[0] if negative else f"--{name}"
     if isinstance(option, OptionalValue) and not equals:
-        # A word with a dash is a value, too, if it is a negative number.
-        has_value = rest and (not rest[0].startswith("-") or rest[0][1:].isdigit())
-        value = rest.pop(0) if has_value else option.bare
+        value = rest.pop(0) if rest and option.is_value(rest[0]) else option.bare
     elif not equals:
         if not rest:
             raise Usage(f"Option {name} requires an argument")

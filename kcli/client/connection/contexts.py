@@ -33,6 +33,7 @@ DEFAULT_BOOTSTRAP = "localhost:9092"
 BY_DEFAULT = "the default"
 # Environment variables.
 ADDRESS = "KCLI_BOOTSTRAP_SERVER"
+CONFIG = "KCLI_COMMAND_CONFIG"  # the client properties that belong to ADDRESS
 CHOSEN = "KCLI_CONTEXT"
 
 
@@ -80,7 +81,9 @@ def cluster_source(name: str | None = None) -> ClusterSource:
     context = chosen_context(name)
     if context is None:
         address = os.environ.get(ADDRESS)
-        return ClusterSource(ADDRESS, address, None) if address else ClusterSource(BY_DEFAULT, DEFAULT_BOOTSTRAP, None)
+        if not address:
+            return ClusterSource(BY_DEFAULT, DEFAULT_BOOTSTRAP, None)
+        return ClusterSource(ADDRESS, address, os.environ.get(CONFIG) or None)
     settings = settings_of(load(), context, f" (from {CHOSEN})" if name is None and os.environ.get(CHOSEN) else "")
     bootstrap, config, schema_registry = map(settings.get, SOURCE_KEYS)
     return ClusterSource(f"context '{context}'", bootstrap, config, schema_registry, context)

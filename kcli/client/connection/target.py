@@ -44,7 +44,9 @@ def connection(
         )
     if address is None:
         source = contexts.cluster_source(context)
-        context_settings = _of_context(source.config) if source.config else {}
+        # $KCLI_COMMAND_CONFIG is only the default of --command-config.
+        uses_source_config = source.context is not None or config is None
+        context_settings = _of_context(source.config) if source.config and uses_source_config else {}
         if source.schema_registry:
             context_settings = registry_settings.override(
                 context_settings, {registry_settings.URL: source.schema_registry}
@@ -84,11 +86,12 @@ def options(
         config = os.path.abspath(config)  # another folder may have a file of this name, for another cluster
     elif BOOTSTRAP not in properties.parse_pairs(relevant):
         context_name = contexts.chosen_context(context)
-        result = (
-            ["--context", context_name]
-            if context_name
-            else ["--bootstrap-server", str(contexts.cluster_source().bootstrap)]
-        )
+        if context_name:
+            result = ["--context", context_name]
+        else:
+            source = contexts.cluster_source()
+            result = ["--bootstrap-server", str(source.bootstrap)]
+            config = config or source.config
     if config is not None:
         result += ["--command-config", config]
     return (*result, *(word for pair in relevant for word in ("--command-property", pair)))

@@ -13,24 +13,13 @@ from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster, default_path
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_folder import NodeFolder
 from kcli.cluster.own_client import own_connection
-from kcli.command_line import completed_names, options, protection
+from kcli.command_line import completed_names, protection
 from kcli.command_line.seconds import Seconds
 from kcli.errors import Failure, Setup
 from kcli.report import Report
 
 Function = Callable[..., Any]
 
-controllers_option = click.option(
-    "--controllers",
-    type=options.INT,
-    metavar="N",
-    help="Number of dedicated controllers. Default: none; the first three brokers are also controllers.",
-)
-api_versions_option = click.option(
-    "--api-versions",
-    metavar="RELEASE",
-    help="Offer clients only the API versions of this Apache Kafka release, such as 2.8.",
-)
 timeout_option = click.option(
     "--timeout",
     "timeout_s",

@@ -5,31 +5,42 @@ import secrets
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing, redirect_stdout, suppress
 from types import FrameType
-from typing import NamedTuple
 
 import click
 
 from kcli.client.connection import contexts
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.cluster import faults, guard, node_settings, processes
+from kcli.cluster import nodes as local
+from kcli.cluster.client_configs import librdkafka_config
 from kcli.cluster.failure_report import FailureReport
 from kcli.cluster.local_cluster import DIR_VARIABLE, LocalCluster
+from kcli.cluster.security_settings import ADMIN
 from kcli.command_line import argparse4j, options
-from kcli.commands.cluster import cluster_folder
+from kcli.commands.cluster import clone, cluster_folder
+from kcli.commands.cluster.startup import ClusterOptions, cluster_options, start_cluster
 from kcli.errors import SUCCESS, Failure, Usage
 from kcli.printing import print_message
-from kcli.testing import Cluster
 
-BOOTSTRAP_VARIABLE = "KAFKA_BOOTSTRAP_SERVERS"
-REGISTRY_VARIABLE = "SCHEMA_REGISTRY_URL"
+# The command's variable for each config of librdkafka.
+CLIENT_VARIABLES = {
+    "bootstrap.servers": "KAFKA_BOOTSTRAP_SERVERS",
+    "security.protocol": "KAFKA_SECURITY_PROTOCOL",
+    "ssl.ca.location": "KAFKA_SSL_CA_LOCATION",
+    "sasl.mechanism": "KAFKA_SASL_MECHANISM",
+    "sasl.username": "KAFKA_SASL_USERNAME",
+    "sasl.password": "KAFKA_SASL_PASSWORD",
+}
 EXAMPLES = """
     kcli cluster run -- mvn test
     kcli cluster run --brokers 3 --manifest kafka.yaml -- go test ./...
     kcli cluster run --api-versions 2.8 -- npm test
+    kcli cluster run --port 9092 --schema-registry -- pytest
 """
 # The exit codes of shells.
 NOT_EXECUTABLE = 126
@@ -40,41 +51,20 @@ PASSED_ON = (*FROM_KEYBOARD, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, sign
 STDIN = 0
 
 
-class ClusterOptions(NamedTuple):
-    brokers: int | None
-    controllers: int | None
-    manifest: tuple[str, ...]
-    config: Sequence[str]
-    secure: bool
-    schema_registry: bool
-    api_versions: str | None
-
-
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.argument("command", metavar="-- COMMAND...", nargs=-1)
-@click.option(
-    "--brokers", type=options.INT, metavar="N", help="Number of brokers. Default: 1, or as many as --manifest needs."
-)
-@cluster_folder.controllers_option
-@click.option("--manifest", metavar="FILE", multiple=True, help="Apply this manifest first; repeatable.")
-@cluster_folder.config_option
-@click.option(
-    "--secure",
-    is_flag=True,
-    help=f"Enable TLS, SASL and ACLs. Clients use ${DIR_VARIABLE}/admin.properties.",
-)
-@click.option("--schema-registry", is_flag=True, help=f"Serve a schema registry, at ${REGISTRY_VARIABLE}.")
-@cluster_folder.api_versions_option
+@cluster_options(default_port="0")
 @click.option(
     "--dir", "path", metavar="DIR", help="Create the cluster here, and keep its files. Default: a temporary directory."
 )
-@options.gathered(cluster_options=ClusterOptions)
-def run(command: Sequence[str], path: str | None, cluster_options: ClusterOptions) -> int:
-    """Start a temporary cluster on free ports, run a command such as your tests, and remove the cluster.
+@options.gathered(requested=ClusterOptions)
+def run(command: Sequence[str], path: str | None, requested: ClusterOptions) -> int:
+    """Start a temporary cluster, run a command such as your tests, and remove the cluster.
 
-    The command gets the broker addresses in $KAFKA_BOOTSTRAP_SERVERS and $KCLI_BOOTSTRAP_SERVER, and can call kcli
-    cluster without --dir. kcli forwards signals and exits with the command's exit code. If the command fails, kcli
-    prints the latest failed requests and the nodes' warnings. It also warns about faults that never fired.
+    The command gets the broker addresses in $KAFKA_BOOTSTRAP_SERVERS, the registry in $SCHEMA_REGISTRY_URL, and with
+    --secure, credentials in variables such as $KAFKA_SASL_PASSWORD. It can call kcli without connection options and
+    without --dir. kcli forwards signals and exits with the command's exit code. If the command fails, kcli prints the
+    failed requests and the nodes' warnings. It also warns about faults that never fired.
 
     The nodes, the command and its child processes end with kcli, even if kcli is killed.
     """
@@ -86,14 +76,13 @@ def run(command: Sequence[str], path: str | None, cluster_options: ClusterOption
         return _cannot_run(command[0], "it is not executable" if os.path.exists(command[0]) else None)
     try:
         with stop_on_signals(), guard.scope(), ExitStack() as stack:
-            if path is None:
-                path = _temporary_directory()
-            cluster = _start(path, cluster_options)
+            cluster = LocalCluster(_temporary_directory() if path is None else path)
+            _start(cluster, requested)
+            report = stack.enter_context(closing(FailureReport(cluster)))
             # The nodes end first: the report would wait for those that the command has left in a bad state.
-            with cluster:
-                report = stack.enter_context(closing(FailureReport(LocalCluster(path))))
-                exit_code = _run_command(command, _environment(cluster))
-                _print_findings(report, has_failed=exit_code != SUCCESS)
+            stack.callback(local.kill_nodes, cluster.folders())
+            exit_code = _run_command(command, _environment(cluster))
+            _print_findings(report, has_failed=exit_code != SUCCESS)
             return exit_code
     except Stopped as stop:
         return stop.exit_code
@@ -108,27 +97,39 @@ def _temporary_directory() -> str:
     return path
 
 
-def _start(path: str, requested: ClusterOptions) -> Cluster:
-    return Cluster(
-        path,
-        brokers=requested.brokers,
-        controllers=requested.controllers,
-        config=node_settings.parse_config(requested.config),
-        schema_registry=requested.schema_registry,
-        manifest=requested.manifest or None,
-        secure=requested.secure,
-        api_versions=requested.api_versions,
-    )
+def _start(cluster: LocalCluster, requested: ClusterOptions) -> None:
+    """Start the cluster with its initial contents. Raises Failure if a part of them is missing."""
+    requested = requested._replace(port=requested.port or 0)
+    _, cloned = start_cluster(cluster, requested, is_temporary=True)
+    manifest = requested.initial_manifest
+    if cloned:
+        report = clone.report(cluster, cloned, "")
+        if manifest and not report.failures:
+            nodes = [local.read_node(folder) for folder in cluster.folders()]
+            admin_properties = cluster.client_properties(ADMIN) if requested.secure else None
+            with redirect_stdout(sys.stderr):  # standard output belongs to the command
+                report = manifest.apply_to_local(report, nodes, admin_properties)
+        print_message(report.text.rstrip())
+        if report.failures:
+            raise Failure("\n".join(report.failures), "The command was not run.")
+    elif manifest:
+        manifest.fill(cluster)
 
 
-def _environment(cluster: Cluster) -> dict[str, str]:
-    """The user's variables, without those that lead to another cluster."""
-    environment = {name: value for name, value in os.environ.items() if name != contexts.CHOSEN}
-    environment |= dict.fromkeys((contexts.ADDRESS, BOOTSTRAP_VARIABLE), cluster.bootstrap)
-    environment[DIR_VARIABLE] = os.path.abspath(cluster.dir)
-    if cluster.schema_registry_urls:
-        environment[REGISTRY_VARIABLE] = cluster.schema_registry_url
-    return environment
+def _environment(cluster: LocalCluster) -> dict[str, str]:
+    """The user's variables, with those that connect to this cluster instead of those that lead kcli to another one."""
+    config = librdkafka_config(cluster)
+    urls = node_settings.registry_urls([local.read_node(folder) for folder in cluster.folders()]).values()
+    variables = {CLIENT_VARIABLES[name]: value for name, value in config.items()}
+    variables |= {contexts.ADDRESS: config["bootstrap.servers"], DIR_VARIABLE: cluster.path}
+    if urls:
+        variables["SCHEMA_REGISTRY_URL"] = next(iter(urls))
+    if password := config.get("sasl.password"):
+        variables[contexts.CONFIG] = cluster.client_properties(ADMIN)
+        if urls:
+            variables["SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO"] = f"{ADMIN}:{password}"
+    inherited = {name: value for name, value in os.environ.items() if name not in (contexts.CHOSEN, contexts.CONFIG)}
+    return inherited | variables
 
 
 def _run_command(command: Sequence[str], environment: Mapping[str, str]) -> int:

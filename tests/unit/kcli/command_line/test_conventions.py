@@ -22,7 +22,7 @@ OPTIONS = {
 }
 RELEASED = Path(__file__).with_name("released_options.txt")
 # These ask before they read much, or mostly start and stop local nodes.
-ASK_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster pull"}
+ASK_WITHOUT_DRY_RUN = {"sql", "dead-letters", "cluster up", "cluster run", "cluster pull"}
 # These options mean the same in every command that has them, and show it by their metavar.
 SAME_MEANING = {"--last": "N", "--max": "N", "--since": "TIME", "--until": "TIME"}
 NO_DRY_RUN = "This command has no dry run. Nothing was changed."

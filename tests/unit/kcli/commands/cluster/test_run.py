@@ -2,6 +2,7 @@
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -9,8 +10,11 @@ from pathlib import Path
 import pytest
 
 from kcli.cluster import processes
+from kcli.commands.cluster.run import run as run_command
+from kcli.commands.cluster.up import up as up_command
+from kcli.testing import Cluster
 from tests.support import in_process
-from tests.support.waiting import until
+from tests.support.waiting import free_ports, until
 
 SECONDS = 60
 MARK = "KCLI_TEST_OF_RUN"
@@ -24,6 +28,7 @@ def start(tmp_path):
     temporary.mkdir()
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
     environment = os.environ | {MARK: "1", "TMPDIR": str(temporary), "PATH": path, "KCLI_CONTEXT": "prod"}
+    environment["XDG_STATE_HOME"] = str(tmp_path / "state")
 
     def popen(script, *options, stdin=subprocess.DEVNULL, launcher=()):
         line = [*launcher, *RUN, *options, "--", "sh", "-c", script]
@@ -51,6 +56,60 @@ def test_a_failing_command_has_its_cluster_and_gets_the_report_and_a_warning(sta
     assert "Produce v9" in report
     assert "TOPIC_AUTHORIZATION_FAILED (orders-0) [fault 2]" in report
     assert report.endswith("No node has logged a warning.\nWarning: Fault 1 never fired: hold for EndTxn (always).\n")
+
+
+def test_run_has_every_option_of_up_that_describes_the_cluster() -> None:
+    up_options, run_options = ({param.opts[0] for param in command.params} for command in (up_command, run_command))
+    assert up_options - run_options == {"--foreground", "--output"}
+
+
+CONNECT_BY_VARIABLES = """
+import os, ssl
+from confluent_kafka.admin import AdminClient
+from confluent_kafka.schema_registry import SchemaRegistryClient
+
+names = "bootstrap.servers security.protocol sasl.mechanism sasl.username sasl.password ssl.ca.location".split()
+config = {name: os.environ["KAFKA_" + name.upper().replace(".", "_")] for name in names}
+registry = SchemaRegistryClient({
+    "url": os.environ["SCHEMA_REGISTRY_URL"],
+    "basic.auth.user.info": os.environ["SCHEMA_REGISTRY_BASIC_AUTH_USER_INFO"],
+    "ssl.ca.location": config["ssl.ca.location"],
+})
+print("orders" in AdminClient(config).list_topics(timeout=30).topics, registry.get_subjects())
+"""
+
+
+def test_the_command_connects_to_a_secured_cluster_on_fixed_ports_by_its_variables(start, tmp_path) -> None:
+    (tmp_path / "connect.py").write_text(CONNECT_BY_VARIABLES)
+    port = free_ports(3)
+    script = """
+    echo $KAFKA_BOOTSTRAP_SERVERS $SCHEMA_REGISTRY_URL
+    kcli topics create orders
+    kcli topics --list --command-config $KCLI_CLUSTER_DIR/user.properties | grep orders
+    python connect.py
+    """
+    ports = "--port", str(port), "--controller-port", str(port + 1), "--schema-registry", str(port + 2)
+    with start(script, "--secure", *ports) as run:
+        out, _ = run.communicate(timeout=SECONDS)
+    assert out.splitlines() == [f"localhost:{port} https://localhost:{port + 2}", "Created topic orders.", "True []"]
+
+
+def test_a_chosen_port_that_is_taken_is_not_replaced(start) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = str(taken.getsockname()[1])
+        with start("echo ran", "--schema-registry", port) as run:
+            out, err = run.communicate(timeout=SECONDS)
+    assert (run.returncode, out, port in err) == (1, "", True)
+
+
+def test_the_command_runs_on_a_clone_with_the_topics_of_a_manifest(start, tmp_path) -> None:
+    (tmp_path / "kafka.yaml").write_text("topics: {invoices: {partitions: 1}}")
+    with Cluster(tmp_path / "source") as source:
+        source.producer().send("orders", b"book").get(SECONDS)
+        options = "--from", source.bootstrap, "--topic", "orders", "--manifest", "kafka.yaml"
+        with start("kcli topics --list; kcli consume orders --from-beginning --max 1", *options) as run:
+            out, err = run.communicate(timeout=SECONDS)
+    assert (run.returncode, out) == (0, "invoices\norders\nbook\n"), err
 
 
 def test_a_signal_reaches_the_command_whose_cluster_still_runs_and_a_success_prints_nothing(start) -> None:
@@ -86,6 +145,7 @@ def test_nothing_is_left_after_kill_9(start) -> None:
     [
         ("", 1, "No command was specified."),
         ("-- no-such-runner --help", 127, "Cannot run no-such-runner: there is no such command."),
+        ("--schema-registry no-such-runner", 127, "Cannot run no-such-runner: there is no such command."),
         ("--api-versions 2.9 -- true", 1, "Unknown Apache Kafka release '2.9'."),
     ],
 )

@@ -1,0 +1,38 @@
+"""The configs with which an application's Kafka clients connect to a local cluster."""
+
+import os
+
+from kcli.client.connection import properties
+from kcli.cluster import node_settings, security_settings
+from kcli.cluster.local_cluster import CERTIFICATE, LocalCluster
+from kcli.cluster.nodes import read_node
+from kcli.errors import Failure
+
+
+def librdkafka_config(
+    cluster: LocalCluster, user: str = security_settings.ADMIN, password: str | None = None
+) -> dict[str, str]:
+    """Return the addresses and, for a secured cluster, the user's credentials. Raises Failure.
+
+    password  by default the stored one
+    """
+    nodes = [read_node(folder) for folder in cluster.folders()]
+    config = {"bootstrap.servers": node_settings.bootstrap_servers(nodes)}
+    if not nodes[0].login:
+        return config
+    if password is None:
+        password = security_settings.password_of(properties.load(stored_properties(cluster, user)))
+    return config | {
+        "security.protocol": security_settings.CLIENTS,
+        "ssl.ca.location": os.path.join(cluster.path, CERTIFICATE),
+        "sasl.mechanism": security_settings.MECHANISM,
+        "sasl.username": user,
+        "sasl.password": password,
+    }
+
+
+def stored_properties(cluster: LocalCluster, user: str) -> str:
+    """Return the path of the client properties of a secured cluster's user. Raises Failure if there are none."""
+    if user not in (users := cluster.users()):
+        raise Failure(f"The cluster has no stored password for '{user}', only for {' and '.join(users)}.")
+    return cluster.client_properties(user)

@@ -1,0 +1,227 @@
+"""The options that describe a local cluster, and its start. `kcli cluster up` and `kcli cluster run` share both."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+import click
+
+from kcli.cluster import api_versions as offered_versions
+from kcli.cluster import guard, membership, node_settings
+from kcli.cluster import nodes as local
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.node_settings import CONTROLLER_OFFSET, HOST, NodeAddresses
+from kcli.command_line import options
+from kcli.command_line.options import Decorator
+from kcli.commands.cluster import clone, cluster_folder
+from kcli.commands.cluster.clone.plan import Outcome
+from kcli.errors import Failure
+from kcli.manifests.option import manifest_option
+from kcli_protocol.properties import format_properties
+
+if TYPE_CHECKING:
+    from kcli.manifests.initial_manifest import InitialManifest
+
+USUAL_PORT = -1  # --schema-registry without a value
+
+
+class ClusterOptions(NamedTuple):
+    """The values of `cluster_options`. `clone_request` is None unless an option for cloning was given."""
+
+    brokers: int | None
+    controllers: int | None
+    port: int | None
+    controller_port: int | None
+    host: str | None
+    advertised_host: str | None
+    secure: bool
+    registry_port: int | None
+    api_versions: str | None
+    config: Sequence[str]
+    initial_manifest: "InitialManifest | None"
+    clone_request: clone.Request | None = None
+
+
+class Startup(NamedTuple):
+    """The ids of the nodes that were not running before, and the outcome of cloning, if it was requested."""
+
+    started_nodes: set[int]
+    cloned: Outcome | None
+
+
+class _OptionalPort(options.OptionalValue):
+    """Only a number is the value, because the command of `kcli cluster run` may follow the option."""
+
+    def is_value(self, word: str) -> bool:
+        return word.removeprefix("-").isdigit()
+
+
+def cluster_options(*, default_port: str) -> Decorator:
+    """Add an option for each field of ClusterOptions. `default_port` is the default of --port, for the help."""
+    return options.together(
+        click.option(
+            "--brokers",
+            type=options.INT,
+            metavar="N",
+            help="Number of brokers. Default: 1, or as many as --manifest needs.",
+        ),
+        click.option(
+            "--controllers",
+            type=options.INT,
+            metavar="N",
+            help="Number of dedicated controllers. Default: none; the first three brokers are also controllers.",
+        ),
+        click.option(
+            "--port",
+            type=options.INT,
+            metavar="P",
+            help="Port of the first broker; the others use P+1, P+2 and so on. 0: any free ports. Default: "
+            f"{default_port}.",
+        ),
+        click.option(
+            "--controller-port",
+            type=options.INT,
+            metavar="P",
+            help="Port of the first controller; the others use P+1, P+2 and so on. Default: the broker's port plus "
+            f"{CONTROLLER_OFFSET}, or any free port.",
+        ),
+        click.option(
+            "--host", metavar="HOST", help=f"The address to listen on; 0.0.0.0: all interfaces. Default: {HOST}."
+        ),
+        click.option(
+            "--advertised-host",
+            metavar="HOST",
+            help="The host name that brokers advertise to clients. Default: --host, or localhost.",
+        ),
+        click.option(
+            "--secure",
+            is_flag=True,
+            help="Create the cluster with TLS, SASL and ACLs. The client properties are in DIR/admin.properties and "
+            "DIR/user.properties.",
+        ),
+        click.option(
+            "--schema-registry",
+            "registry_port",
+            type=options.INT,
+            cls=_OptionalPort,
+            bare=str(USUAL_PORT),
+            metavar="[PORT]",
+            help="Serve a schema registry on each broker, at PORT, PORT+1 and so on. 0: any free ports. Default: "
+            f"{node_settings.DEFAULT_REGISTRY_PORT}, or 0 if --port is 0.",
+        ),
+        click.option(
+            "--api-versions",
+            metavar="RELEASE",
+            help="Offer clients only the API versions of this Apache Kafka release, such as 2.8.",
+        ),
+        cluster_folder.config_option,
+        clone.clone_options,
+        manifest_option,
+    )
+
+
+def start_cluster(cluster: LocalCluster, requested: ClusterOptions, *, is_temporary: bool = False) -> Startup:
+    """Create or change a cluster, and wait until its nodes serve clients. The caller applies the manifest.
+
+    is_temporary  the nodes of a new cluster end with this process
+    Raises Failure.
+    """
+    configs = node_settings.parse_config(requested.config)
+    release = None if requested.api_versions is None else offered_versions.parse_release(requested.api_versions)
+    with cluster.locked():
+        if requested.clone_request:  # it is repeated after an interruption at any moment
+            cluster.remove_unfinished()
+        if missing := cluster.missing_settings_file():
+            raise Failure(
+                f"{missing} is missing: the cluster is incomplete.",
+                f"Restore it, or delete {cluster.path} and recreate the cluster.",
+            )
+        addresses = NodeAddresses(
+            port=requested.port,
+            controller_port=requested.controller_port,
+            host=requested.host,
+            advertised=requested.advertised_host,
+            registry_port=_registry_port(cluster, requested.registry_port, requested.port),
+        )
+        is_new = not cluster.folders()
+        if is_new:
+            _create(cluster, requested, addresses, configs)
+            offered_versions.offer_release(cluster, release)
+            if is_temporary:
+                guard.kill_nodes_at_exit(cluster.path)
+        else:
+            _change(cluster, requested, addresses, configs, release)
+        cloned = requested.clone_request and clone.fill(cluster, requested.clone_request, is_new=is_new)
+        # A port that the user has chosen must not be replaced if it is taken.
+        if addresses.port == 0 and not addresses.controller_port and not addresses.registry_port:
+            started_nodes = membership.start_on_free_ports(cluster)
+        else:
+            started_nodes = local.start_nodes(cluster.folders())
+        cluster.set_nodes_to_restart(())
+    return Startup(started_nodes, cloned)
+
+
+def _create(
+    cluster: LocalCluster, requested: ClusterOptions, addresses: NodeAddresses, configs: dict[str, str]
+) -> None:
+    brokers = requested.brokers
+    if brokers is None:
+        brokers = requested.initial_manifest.brokers if requested.initial_manifest else 1
+    free_port = local.port_allocator(requested.host or HOST)
+    nodes = node_settings.plan_nodes(brokers, requested.controllers, addresses, free_port)
+    # Metrics need no password, so a secured cluster has them only if the user asks for them.
+    metrics = {} if requested.secure else {node_settings.METRICS: f"{HOST}:0"}
+    membership.create_cluster(cluster, nodes, metrics | configs, secure=requested.secure)
+
+
+def _change(
+    cluster: LocalCluster,
+    requested: ClusterOptions,
+    addresses: NodeAddresses,
+    configs: dict[str, str],
+    release: str | None,
+) -> None:
+    """Apply the options to an existing cluster. Raises Failure: that is not possible."""
+    nodes = [local.read_node(folder) for folder in cluster.folders()]
+    missing_brokers = (requested.brokers or 0) - sum(node.port is not None for node in nodes)
+    changes_release = requested.api_versions is not None and release != offered_versions.offered_release(cluster)
+    if requested.clone_request or configs or changes_release or missing_brokers > 0:
+        cluster_folder.approve_change(cluster)
+    if requested.secure and not nodes[0].login:
+        raise Failure(
+            "--secure: the existing cluster is not secured.", "Create another one with --dir, or wipe this one."
+        )
+    if changes_release:
+        offered_versions.offer_release(cluster, release)
+    node_settings.check_counts(nodes, requested.brokers, requested.controllers)
+    _change_settings(cluster, configs)
+    membership.change_addresses(cluster, addresses)
+    if missing_brokers > 0:
+        membership.add_brokers(cluster, missing_brokers, None, configs)
+
+
+def _change_settings(cluster: LocalCluster, settings: dict[str, str]) -> None:
+    """Change settings of all nodes. Raises Failure: a value is invalid, or a node runs with other settings."""
+    from kcli.server_files import storage
+
+    membership.warn_unknown_settings(settings)
+    for folder in cluster.folders():
+        current = folder.load_settings()
+        changes = node_settings.config_of_node(settings, folder.node)
+        if current | changes == current:
+            continue
+        if folder.is_alive:
+            raise Failure(
+                f"--config: node {folder.node} is {folder.state().status}, and configs are only read at startup.",
+                f"First: kcli cluster down{local.dir_option(cluster)}",
+            )
+        storage.parse_node(format_properties(current | changes), folder.settings, changes)
+        folder.change_settings(changes)
+
+
+def _registry_port(cluster: LocalCluster, requested: int | None, broker_port: int | None) -> int | None:
+    """Without a PORT, a registry stays where it is; a new one takes any free port if the brokers do."""
+    if requested != USUAL_PORT:
+        return requested
+    if any(local.read_node(folder).registry_port for folder in cluster.folders()):
+        return None
+    return 0 if broker_port == 0 else node_settings.DEFAULT_REGISTRY_PORT
