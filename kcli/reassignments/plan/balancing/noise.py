@@ -1,8 +1,9 @@
 """Whether a plan gains enough to be worth its copies, given that sizes and rates are only measurements.
 
 Tomorrow's measurements differ a little from today's, and the search then always finds a layout that fits them a little
-better. Copying data for that would never end. So a gain counts only as far as it exceeds what noise can cause, while a
-loss counts in full, and what is left has to pay for the bytes.
+better. Copying data for that would never end. So a gain counts only as far as it exceeds what noise can cause, and a
+loss counts together with the noise that may hide more of it. Otherwise plans would alternate between two compromises of
+disks and traffic that are about equally good. What is left has to pay for the bytes.
 """
 
 import math
@@ -108,7 +109,8 @@ def _load_gain(before: Sequence[_BrokerLoad], after: Sequence[_BrokerLoad], limi
         if old.ratio > max(limit, new.ratio):
             gain += max(0, old.ratio - max(aim, new.ratio) - old.noise)
         else:
-            gain -= max(0, new.ratio - max(limit, old.ratio))
+            loss = max(0, new.ratio - max(limit, old.ratio))
+            gain -= loss + min(loss, new.noise)
     return gain
 
 

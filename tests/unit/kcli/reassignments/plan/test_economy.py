@@ -8,6 +8,9 @@ import pytest
 from kcli.client.model import Broker, TopicPartition
 from kcli.reassignments.model import ReplicaLayout, TopicRule
 from kcli.reassignments.plan.balancing import balance, copied_bytes
+from kcli.reassignments.plan.balancing.noise import standing, worth_in_bytes
+from kcli.reassignments.plan.balancing.numbered import NumberedLayout
+from kcli.reassignments.plan.balancing.replicas import ReplicaAssignment
 from tests.support.thorough import seeds
 from tests.support.uneven_clusters import (
     balance_of,
@@ -53,6 +56,24 @@ def test_noise_copies_nothing_where_the_goals_are_out_of_reach(kind, seed):
     after = carried_out(before, balance(before))
     noisy = with_noise(after, Random(seed))
     assert copied_share(noisy, balance(noisy)) <= 0.01
+
+
+def test_a_fuller_disk_for_less_traffic_is_worth_no_copies_if_noise_can_reverse_the_trade():
+    giant = TopicPartition("giant", 0)
+
+    def standing_with(partitions_beside_giant):
+        rows = [(1,)] * partitions_beside_giant + [(0,)] * (72 - partitions_beside_giant)
+        layout = equal_partitions(2, rows, size=5 * GB, rate=50_000)
+        layout = layout._replace(
+            partitions={**layout.partitions, giant: (1,)},
+            sizes={**layout.sizes, giant: 400 * GB},
+            rates={**layout.rates, giant: 2 * 10**6},
+        )
+        numbered = NumberedLayout(layout, layout.open_brokers)
+        return standing(numbered, ReplicaAssignment(numbered))
+
+    assert worth_in_bytes(standing_with(18), standing_with(20)) == 0
+    assert worth_in_bytes(standing_with(18), standing_with(24)) > 0
 
 
 def test_one_more_broker_is_filled_although_no_other_is_above_the_tolerance():
