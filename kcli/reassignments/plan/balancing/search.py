@@ -42,6 +42,10 @@ _PATIENCE = 6
 _NOTICEABLE = 0.002
 # A move is made although others seemed better, if it has this part of their gain per byte. That saves most sorting.
 _GOOD_ENOUGH = 0.5
+# A large cluster offers far more good moves than it needs, and most time would go into pricing those that lose. So a
+# round takes its partitions in batches. More batches leave each too little choice, and the plan then copies more.
+_PARTITIONS_PER_BATCH = 3000
+_MAX_BATCHES = 8
 # Swaps and rotations take long, so only later rounds try them, and only for the most overloaded brokers.
 _FIRST_ROUND_WITH_SWAPS = 3
 _BROKERS_WITH_SWAPS = 3
@@ -98,7 +102,9 @@ class Search:
         best_round = 0
         self._spread_large_replicas()
         for round_number in range(_MAX_ROUNDS):
-            self._make_best_moves()
+            for batch in self._batches():
+                self._make_best_moves(batch)
+                self._report()
             if assignment.measures().has_uneven_topics(aims):
                 self._make_chains()
             if round_number >= _FIRST_ROUND_WITH_SWAPS:
@@ -114,7 +120,6 @@ class Search:
                 break
             for goal in missed_goals:
                 self._raise_price(goal)
-            self._report()
         assignment.undo_to(best_log_length)
 
     def _raise_price(self, goal: str) -> None:
@@ -163,7 +168,14 @@ class Search:
             if destination is not None:
                 assignment.move(partition, source, destination)
 
-    def _make_best_moves(self) -> None:
+    def _batches(self) -> list[Sequence[int]]:
+        """Each batch has partitions of all sizes. A limit of bytes must go to the best moves of all, so it gets one."""
+        if self.assignment.spare_bytes < math.inf:
+            return [self._partitions]
+        count = min(_MAX_BATCHES, math.ceil(len(self._partitions) / _PARTITIONS_PER_BATCH))
+        return [self._partitions[first::count] for first in range(count)]
+
+    def _make_best_moves(self, partitions: Sequence[int]) -> None:
         """Make the moves that gain something, those with the most gain per byte first.
 
         A move mostly lowers the gain of others. So the queue keeps old estimates, and only its head is priced again.
@@ -174,7 +186,7 @@ class Search:
         move_costs = assignment.move_costs
         queue = []
         priced_partition = None
-        for partition, source in self._movable(self._partitions):
+        for partition, source in self._movable(partitions):
             if partition != priced_partition:
                 priced_partition = partition
                 cost = least_cost(partition)
