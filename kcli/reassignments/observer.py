@@ -6,13 +6,16 @@ from contextlib import suppress
 
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
-from kcli.client.model import Reassignment, Topic, TopicPartition
-from kcli.client.model.moves import LogDirectory, TargetReplicas
+from kcli.client.model import Partition, Reassignment, Topic, TopicPartition
+from kcli.client.model.moves import LogDirectory, ReplicaKey, TargetReplicas
 from kcli.errors import Failure, Unreachable
 from kcli.reassignments import queries, throttles
 from kcli.reassignments.layout import query_release, unregistered_brokers
+from kcli.reassignments.plan.broker_health import after_catching_up
 from kcli.reassignments.plan.controller_rules import Controller
+from kcli.reassignments.plan.copies_in_flight import partition_sizes
 from kcli.reassignments.plan.directories import cordoned_brokers
+from kcli.reassignments.plan.disk_order import replica_places
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.partition_status import LogDirs, future_replica_sizes, replicas_if_cancelled
 
@@ -40,6 +43,7 @@ class Observer:
         # For each broker with several log directories, the replicas that it was last seen to move between them.
         self._relocating = dict[int, set[TopicPartition]]()
         self._paths = defaultdict[int, set[str]](set)  # all log directories that each broker has ever described
+        self._surveyed_lagging = dict[ReplicaKey, int]()  # outside the plan
         self.surveyed_topics: tuple[Topic, ...] = ()
 
     def observe(
@@ -69,6 +73,12 @@ class Observer:
         if missing := sorted({*self._topic_names}.difference(topic.name for topic in topics)):
             topics += self._admin.describe_topics(missing)
         partitions = {TopicPartition(topic.name, row.id): row for topic in topics for row in topic.partitions}
+        if is_survey:
+            self._surveyed_lagging = {
+                replica: leader
+                for replica, leader in _lagging_replicas(partitions, moves).items()
+                if replica.key not in self._keys
+            }
         cluster = Observation(
             Controller(self._release, alive),
             partitions={key: partitions[key] for key in self._keys & partitions.keys()},
@@ -80,7 +90,7 @@ class Observer:
         )
         unfinished = [row for row in targets if row.key in cluster.partitions and row.key not in finished]
         replicas = _replicas_to_measure(unfinished, cluster)
-        log_dirs = self._read_log_dirs(replicas, unfinished, cluster)
+        log_dirs = self._read_log_dirs_after_catching_up(replicas, unfinished, cluster)
         # A rate that is set for a move just before its end is meant for the following ones.
         brokers = {broker for target in targets for broker in target.replicas} | replicas.keys()
         configs, unanswered = throttles.read_throttles(
@@ -108,6 +118,24 @@ class Observer:
         count = sum(len(topic.partitions) for topic in self.surveyed_topics)
         self._rounds_to_survey = count // max(SURVEYED_PARTITIONS_PER_ROUND, len(self._keys))
         return self.surveyed_topics
+
+    def _read_log_dirs_after_catching_up(
+        self, replicas: Mapping[int, set[TopicPartition]], targets: Collection[TargetReplicas], cluster: Observation
+    ) -> LogDirs:
+        """The lagging replicas of the brokers that get new ones count with the sizes of their leaders."""
+        receivers = _receivers(targets, cluster)
+        lagging = self._surveyed_lagging | _lagging_replicas(cluster.partitions, cluster.moves)
+        lagging = {replica: leader for replica, leader in lagging.items() if replica.broker in receivers}
+        if not lagging:
+            return self._read_log_dirs(replicas, targets, cluster)
+        measured = defaultdict(set, {broker: {*partitions} for broker, partitions in replicas.items()})
+        for replica, leader in lagging.items():
+            measured[replica.broker].add(replica.key)
+            measured[leader].add(replica.key)
+        log_dirs = self._read_log_dirs(measured, targets, cluster)
+        # A replica that its broker does not list has been removed since the metadata was read.
+        listed = lagging.keys() & replica_places(log_dirs).keys()
+        return after_catching_up(log_dirs, listed, partition_sizes(cluster._replace(log_dirs=log_dirs)))
 
     def _read_log_dirs(
         self, replicas: Mapping[int, set[TopicPartition]], targets: Iterable[TargetReplicas], cluster: Observation
@@ -161,6 +189,28 @@ def _replicas_to_measure(targets: Iterable[TargetReplicas], cluster: Observation
             for broker in move.replicas:
                 replicas[broker].add(key)
     return dict(replicas)
+
+
+def _receivers(targets: Iterable[TargetReplicas], cluster: Observation) -> set[int]:
+    """The brokers on whose disks the plan may create a replica."""
+    return {
+        broker
+        for target in targets
+        for broker in target.replicas
+        if broker in target.directories or broker not in cluster.replicas(target.key)
+    }
+
+
+def _lagging_replicas(
+    partitions: Mapping[TopicPartition, Partition], moves: Mapping[TopicPartition, Reassignment]
+) -> dict[ReplicaKey, int]:
+    """The replicas that have to catch up, apart from those that are being added, each with its leader."""
+    return {
+        ReplicaKey(*key, broker): partition.leader
+        for key, partition in partitions.items()
+        if len(partition.isr) < len(partition.replicas) and partition.leader is not None
+        for broker in {*partition.replicas}.difference(partition.isr, moves[key].adding if key in moves else ())
+    }
 
 
 def _under_replicated(topics: Iterable[Topic], moves: Mapping[TopicPartition, Reassignment]) -> set[TopicPartition]:

@@ -15,7 +15,6 @@ from kcli.reassignments.plan.auto_throttle import AutoThrottle
 from kcli.reassignments.plan.copies import Copy
 from kcli.reassignments.plan.copies_in_flight import partition_sizes
 from kcli.reassignments.plan.end_state import EndState
-from kcli.reassignments.plan.next_batch import NEVER
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.run_state import ClusterHealth, Decision, Goal, RunState
 from kcli.reassignments.plan.stages import is_moving_to
@@ -84,10 +83,8 @@ def prepare(admin: Admin, plan: ReassignmentPlan, options: ApplyOptions, task: T
     history = journal.recent_entries(cluster.id)
     resumed = entries.resumed_entry(history, plan, task.undone.id if task.undone else None)
     drain = entries.continued_drain(history, plan)
-    expected = options.inheriting(resumed or drain).inheriting(task.undone)
     targets = entries.with_entry(plan, resumed).targets if resumed else plan.targets
-    surveys = expected.pace.abort_on != NEVER or expected.effective_throttle == AUTO
-    observer = Observer(admin, [target.key for target in targets], surveys=surveys)
+    observer = Observer(admin, [target.key for target in targets], surveys=True)
     first = observer.observe(targets)
     if first.silent:  # their disks decide whether the plan is accepted
         first = observer.observe(targets, is_suspicious=True)

@@ -23,7 +23,7 @@ from kcli.reassignments.log_dir_moves import cancel_log_dir_moves
 from kcli.reassignments.observer import Observer
 from kcli.reassignments.plan import reconcile, throttle_claims
 from kcli.reassignments.plan.auto_throttle import AutoThrottle
-from kcli.reassignments.plan.next_batch import Pace
+from kcli.reassignments.plan.next_batch import NEVER, Pace
 from kcli.reassignments.plan.observation import Observation
 from kcli.reassignments.plan.run_state import Decision, Goal, RunState, Start, Submission
 from kcli.reassignments.plan.throttle_claims import ConfigChanges, Throttle
@@ -125,7 +125,7 @@ class Run:
         cluster = self._observer.observe(
             self.state.targets,
             self.state.placed,
-            is_suspicious=bool(health.suspected - health.confirmed),
+            is_suspicious=self._goal.pace.abort_on != NEVER and bool(health.suspected - health.confirmed),
             is_contradicted=bool(self.state.contradictions),
         )
         # Commands change the entry before the cluster. So an entry that is read last explains what the cluster shows.

@@ -40,6 +40,26 @@ def test_the_copies_of_another_operator_count_with_their_full_size(story):
     )
 
 
+@pytest.mark.parametrize("abort_on", [None, "none"])
+def test_a_replica_that_is_refilling_counts_with_its_full_size(story, abort_on):
+    story.topic("own", (0, 1), megabytes=600)
+    story.topic("t", (2,), megabytes=400)
+    story.cluster.kill_broker(1)
+    story.cluster.start_broker(1, has_lost_logs=True)
+    with pytest.raises(Failure, match=r"/data on broker 1 would be 50\.0 MB above 95% of 1\.0 GB"):
+        story.ann.apply(plan(t=[(1,)]), options(abort_on=abort_on))
+
+
+def test_a_plan_may_replace_a_refilling_replica_with_another_one(story):
+    story.topic("own", (0, 1), megabytes=600)
+    story.topic("t", (2,), megabytes=400)
+    story.cluster.kill_broker(1)
+    story.cluster.start_broker(1, has_lost_logs=True)
+    story.ann.apply(plan(t=[(1,)], own=[(0, 3)]))
+    assert not story.finish(story.ann).failed
+    assert (story.replicas("own"), story.replicas("t")) == ([(0, 3)], [(1,)])
+
+
 def test_records_produced_during_a_throttled_move_need_disk_space(story):
     story.topic("t", (0,), megabytes=800, write_rate=MB)
     story.ann.apply(plan(t=[(1,)]), options(10), write_rates={TopicPartition("t", 0): MB})

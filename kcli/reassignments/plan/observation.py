@@ -20,7 +20,8 @@ class Observation(NamedTuple):
     partitions        those of the plan's topics
     moves             the reassignments in progress, of the whole cluster
     log_dirs          with the replicas of unfinished partitions, and of other moves to the same brokers. They are None
-                      for a broker that did not answer, and empty if the cluster does not describe them
+                      for a broker that did not answer, and empty if the cluster does not describe them. On a broker
+                      that gets new replicas, the lagging ones count with the size that they will have in sync
     configs           the throttles of the brokers and topics that may be copying; those that are unknown are absent
     silent            the brokers that count as alive, but did not answer
     under_replicated  partitions outside the plan; None if this round has not looked at the whole cluster
