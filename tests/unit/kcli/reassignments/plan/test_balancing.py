@@ -30,6 +30,7 @@ KINDS = {
     "skewed": {"brokers": 12, "partitions": 700},
     "racks ignored": {"misplaced": 0.2},
     "mixed disks": {"brokers": 12, "partitions": 1000, "large_disks": 3},
+    "searched in batches": {"brokers": 24, "empty_brokers": 3, "partitions": 6500},
 }
 
 
