@@ -1,4 +1,4 @@
-"""Clusters that change their version: from one release of Apache Kafka through ours to the next, and from ours."""
+"""Upgrades: from one release of Apache Kafka through kcli to the next, and from kcli's releases with their journals."""
 
 import json
 import os

@@ -110,7 +110,9 @@ def _not_set(edit: SettingsEdit, name: str) -> str:
     if default is None:
         return _shown(name, None)
     is_time = name.endswith(".ms") and str(default).isdecimal()
-    return f"not set ({format_duration(int(default) / 1000) if is_time else _shown(name, default)})"
+    value = format_duration(int(default) / 1000) if is_time else _shown(name, default)
+    # Brokers do not report the default of a config that is set: an undo has it from the journal.
+    return f"not set ({value})" if edit.former.get(name) is None else f"not set (the default was {value})"
 
 
 def history(former: Mapping[str, object], new: Mapping[str, object]) -> str:

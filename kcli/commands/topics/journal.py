@@ -121,12 +121,12 @@ def _has_layout(current: RecordedTopic | None, deleted: RecordedTopic) -> bool:
 
 def _layout(row: RecordedTopic) -> str:
     configs = row["configs"]
-    settings = ["its configs are unknown"] if configs is None else map("=".join, configs.items())
+    overrides = ["its configs are unknown"] if configs is None else map("=".join, configs.items())
     layout = [
         count_of(row["partitionCount"], "partition"),
         f"replication factor {row['replicationFactor'] or 'unknown'}",
     ]
-    return ", ".join([*layout, *settings])
+    return ", ".join([*layout, *overrides])
 
 
 def _delete_again(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: bool) -> Report:

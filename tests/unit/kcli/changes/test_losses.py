@@ -129,6 +129,15 @@ def test_a_yes_does_not_cover_a_default_that_was_lowered_during_the_prompt(world
     assert (code, world.settings["rides"]["retention.ms"]) == (1, "-1")
 
 
+def test_an_undo_shows_the_loss_by_the_present_default(world, tmp_path):
+    run(["configs", "alter", "trips", "--add-config", "retention.ms=-1"], world, tmp_path)
+    world.settings["1"]["log.retention.hours"] = "1"
+    assert run(["undo", "--dry-run"], world, tmp_path)[0].splitlines()[1:3] == [
+        "  retention.ms: -1 -> not set (the default was 7d 0h)",
+        "Brokers will delete records older than 1h 0m: 30 now.",
+    ]
+
+
 @pytest.mark.parametrize("line", LOSSES)
 def test_records_are_not_counted_for_a_script(line, world, tmp_path):
     assert run(line.split(), world, tmp_path)[2] == 0
