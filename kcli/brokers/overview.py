@@ -9,6 +9,7 @@ from kcli.client.admin import Admin
 from kcli.client.model.moves import Cordons
 from kcli.errors import Refused, Unreachable
 from kcli.report import Report
+from kcli_protocol.errors import ErrorCode
 
 # Each broker is asked for its cordons. One that does not answer must not hold up the list.
 CORDONS_TIMEOUT_MS = 1000
@@ -19,13 +20,16 @@ def list_brokers(admin: Admin) -> Report:
     cluster = admin.describe_cluster(fenced=True)
     controller = None
     has_quorum = True
+    advice = None
     try:
         leader = admin.describe_quorum().leader
         controller = leader if leader >= 0 else None
     except (Refused, Unreachable) as failure:  # the list is useful without the controller
         has_quorum = not is_not_offered(admin, failure)
+        if has_quorum and isinstance(failure, Refused) and failure.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+            advice = "This user is not authorized to see the active controller."
     cordons: Cordons = {}
     with suppress(Refused, Unreachable), admin.within(CORDONS_TIMEOUT_MS):
         cordons = cordoned_log_dirs(admin, [broker.id for broker in cluster.brokers if not broker.fenced])
     text = broker_table.table(cluster, controller, cordons, has_quorum=has_quorum)
-    return Report(text, broker_table.data(cluster, controller, cordons))
+    return Report(text, broker_table.data(cluster, controller, cordons), advice=advice)

@@ -21,6 +21,11 @@ def error_lines(failed: Failed) -> tuple[str, ...]:
     return lines_by_reason(names_by_reason)
 
 
+def unread_configs(errors: Mapping[str, Refused]) -> tuple[str, ...]:
+    """A line for each reason why configs are missing from a view."""
+    return tuple(f"Cannot show the configs of {line}" for line in error_lines(errors))
+
+
 def lines_by_reason(names: Mapping[str, Collection[str]]) -> tuple[str, ...]:
     return tuple(f"{few_of(reason_names)}: {reason}" for reason, reason_names in names.items())
 

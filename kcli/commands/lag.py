@@ -128,7 +128,14 @@ def command(
             failures, window = render.footer(failures, window)
         text = render.partitions(lags, _utc, window) if partitions else render.groups(lags, window)
         data = render.data(lags, exceeded, polled.failed)
-        report = Report(text, data, failures, exit_code=EXCEEDED if exceeded else 0, alarms=(render.NEVER,))
+        report = Report(
+            text,
+            data,
+            failures,
+            exit_code=EXCEEDED if exceeded else 0,
+            advice=render.unreadable_topics(lags, polled.failed) if options.output_format() == "text" else None,
+            alarms=(render.NEVER,),
+        )
         if explains:
             return _with_causes(report, [stuck[lag.group] for lag in lags if lag.group in stuck], data)
         if not watch or number == times:
@@ -155,7 +162,8 @@ def _with_causes(report: Report, groups: Sequence[Sequence[StuckPartition]], dat
         return report._replace(data={**data, "stuck": rows})
     columns = terminal_columns()
     cluster = suggestions.without_implied(cluster)
-    return report._replace(advice="\n".join(stuck_render.text(partitions, cluster, columns) for partitions in groups))
+    causes = [stuck_render.text(partitions, cluster, columns) for partitions in groups]
+    return report._replace(advice="\n".join(filter(None, (report.advice, *causes))))
 
 
 def _remember(history: "deque[plan.OffsetSnapshot]", offsets: plan.OffsetSnapshot) -> None:

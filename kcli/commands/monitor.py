@@ -179,4 +179,5 @@ def _current_state(cluster: "MonitoredCluster", interval: float) -> Report:
     return Report(
         text.state_text(state, doctor_result, suggestions.without_implied(cluster_options), terminal_columns()),
         json_output.whole_state(state, doctor_result, cluster_options),
+        advice="\n".join((*json_output.error_lines(state.poll), *doctor_result.unknown)) or None,
     )

@@ -197,6 +197,7 @@ class Snapshot(NamedTuple):
     versions               the requests that each broker supports, by API key: the oldest and the newest version
     has_no_controller      whether the brokers find no active controller
     broker_clocks          the newest timestamps in __consumer_offsets, by the clocks of the leaders there
+    has_hidden_topics      whether `directories` show that `topics` lack some, which this user may not describe
     reassignments_known    whether `topics` include the reassignments of their partitions
     release                the rules by which the controller ends them, if there are any
     topic_settings         the effective settings of each topic
@@ -232,6 +233,7 @@ class Snapshot(NamedTuple):
     controller_clock: ClockReading | None = None
     broker_clocks: tuple[ClockReading, ...] = ()
     topics: tuple[TopicDescription, ...] | None = None
+    has_hidden_topics: bool = False
     reassignments_known: bool = True
     release: Release = Release.UNKNOWN
     topic_settings: Mapping[str, Mapping[str, str | None]] = {}

@@ -4,8 +4,10 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from typing import TypeVar
 
+from kcli.access import hidden
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Reassignment, TopicPartition
 from kcli.client.model.groups import FailedItem
@@ -95,7 +97,10 @@ def directories(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
     answers = parallel.run_all({broker: partial(log_directories, broker) for broker in snapshot.reachable})
     directories = _successful(answers, failed)
     failed |= _unanswered(snapshot)
-    return lambda snapshot: snapshot._replace(directories=directories)
+    has_hidden_topics = snapshot.topics is not None and hidden.has_hidden_topics(
+        admin, chain(*directories.values()), [description.topic.name for description in snapshot.topics]
+    )
+    return lambda snapshot: snapshot._replace(directories=directories, has_hidden_topics=has_hidden_topics)
 
 
 def rates(admin: Admin, snapshot: Snapshot, failed: Failed) -> Update:
@@ -187,6 +192,11 @@ def open_transactions(admin: Admin, snapshot: Snapshot, failed: Failed) -> Updat
     # A coordinator that does not answer may know the transactions that seem to hang: aborting them would be wrong.
     candidates = () if errors else transactions.long_open_transactions(producers, now_ms, HANGING_MINUTES)
     hanging = transactions.hanging_transactions(candidates, listed, described, now_ms)
+    if hanging and hidden.may_hide_transactions(admin):
+        reason = f"{hidden.HIDDEN_TRANSACTIONS}, so it is unknown whether a long transaction is hanging"
+        error = Refused(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, reason)
+        failed |= {TopicPartition(row.topic, row.partition): error for row in hanging}
+        hanging = ()
     blocking = transactions.blocking_transactions(records_held_back, producers, described.values(), now_ms)
     return lambda snapshot: snapshot._replace(hanging_transactions=hanging, blocking_transactions=blocking)
 

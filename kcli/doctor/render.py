@@ -127,7 +127,7 @@ def _command_line(words: Sequence[str], cluster_options: Sequence[str]) -> str:
 def summary(findings: Sequence[Finding], snapshot: Snapshot, checks: Collection[str]) -> str:
     subjects = [count_of(len(snapshot.alive), "broker")]
     if snapshot.topics is not None:
-        subjects.append(count_of(len(snapshot.partitions), "partition"))
+        subjects.append(count_of(len(snapshot.partitions), "partition") if snapshot.topics else "no visible topics")
     if snapshot.groups is not None:
         subjects.append(count_of(len(snapshot.groups), "group"))
     scope = f"{count_of(len(checks), 'check')} of {', '.join(subjects)}"

@@ -10,6 +10,7 @@ from contextlib import nullcontext
 from functools import partial
 from typing import NamedTuple
 
+from kcli.access.hidden import HIDDEN_TOPICS
 from kcli.brokers import offered
 from kcli.client.admin import Admin
 from kcli.client.connection import Address, Connection
@@ -108,6 +109,8 @@ def take_snapshot(
             snapshot = answer.update(snapshot)
             problems[part] = answer.problems
             not_offered += answer.not_offered
+    if snapshot.has_hidden_topics:
+        problems[plan.TOPICS] += (HIDDEN_TOPICS,)
     snapshot = snapshot._replace(
         not_offered=tuple(part for part in (*_hidden_replicas(snapshot), *sorted(not_offered)) if part in parts),
         unknown={part: problems[part] for part in plan.OPTIONAL_PARTS if problems.get(part)},

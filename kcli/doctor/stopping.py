@@ -8,9 +8,11 @@ import time
 from collections.abc import Callable, Collection, Sequence, Set
 from typing import NamedTuple
 
+from kcli.access import hidden
 from kcli.brokers import outage_text
-from kcli.brokers.offered import require_replicas
+from kcli.brokers.offered import is_not_offered, require_replicas
 from kcli.brokers.plan.outages import UNRELIABLE_VOTER_MS, Outage, predict_outage, rules_from_settings, silent_voters
+from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.command_line import options
 from kcli.doctor import plan
@@ -52,6 +54,8 @@ def wait_for_stop(
         snapshot = take_snapshot(options.admin_factory(), connection, (plan.BROKERS, plan.TOPICS, plan.QUORUM))
         snapshot, dead_voters = _watch_quorum(connection, snapshot, ids)
         forecast = Forecast(_predict(snapshot, ids, racks, dead_voters), snapshot)
+        if forecast.outage.is_harmless:
+            _require_visible_topics(connection, forecast)
         if forecast.outage.is_harmless or not should_wait(forecast) or time.monotonic() >= deadline:
             return forecast
         if (summary := outage_text.summary(forecast.outage)) != printed_summary:
@@ -88,6 +92,27 @@ def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int
         print_message(f"Warning: without {names}, {effects}.")
 
 
+def _require_visible_topics(connection: Connection, forecast: Forecast) -> None:
+    """Raise Failure if the brokers that are to stop have replicas that the forecast does not include."""
+    snapshot = forecast.snapshot
+    visible_topics = [description.topic.name for description in snapshot.topics or ()]
+    with _open_admin(connection, snapshot) as admin:
+        try:
+            brokers = sorted(snapshot.reachable.intersection(forecast.outage.nodes))
+            directories = [directory for broker in brokers for directory in admin.describe_log_dirs(broker)]
+        except Failure as failure:
+            if is_not_offered(admin, failure):
+                return
+            raise
+        if hidden.has_hidden_topics(admin, directories, visible_topics):
+            raise Failure(f"{hidden.HIDDEN_TOPICS}, so the answer is unknown.")
+
+
+def _open_admin(connection: Connection, snapshot: Snapshot) -> Admin:
+    settings = {**TIMEOUTS, **connection.settings}
+    return options.admin_factory()(connection._replace(bootstrap=snapshot.reachable_addresses, settings=settings))
+
+
 def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collection[int]) -> tuple[Snapshot, set[int]]:
     """The snapshot with the latest state of the quorum, and the separate controllers that have stopped fetching.
 
@@ -100,10 +125,7 @@ def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collectio
     if not silent_voters(quorums) - unwatched:
         return snapshot, set()
     deadline = time.monotonic() + UNRELIABLE_VOTER_MS / 1000
-    connection = connection._replace(
-        bootstrap=snapshot.reachable_addresses, settings={**TIMEOUTS, **connection.settings}
-    )
-    with options.admin_factory()(connection) as admin, Wait("all voters to fetch from the quorum's leader"):
+    with _open_admin(connection, snapshot) as admin, Wait("all voters to fetch from the quorum's leader"):
         while (silent := silent_voters(quorums) - unwatched) and time.monotonic() < deadline:
             time.sleep(QUORUM_POLL_S)
             try:

@@ -128,6 +128,7 @@ class PartitionLag(NamedTuple):
     exact      whether `lag` counts records; otherwise it counts offsets, including markers and gaps
     lag_ms     the age of the oldest unread record; None: unknown
     since_ms   the timestamp of that record; None: there is none, or it is unknown
+    readable   false if reading the unread records has failed
     """
 
     topic: str
@@ -138,6 +139,7 @@ class PartitionLag(NamedTuple):
     lag_ms: int | None
     since_ms: int | None = None
     exact: bool = True
+    readable: bool = True
 
 
 class GroupLag(NamedTuple):

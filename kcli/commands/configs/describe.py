@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Sequence
 
+from kcli.access.hidden import is_any_topic_hidden
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Setting
 from kcli.client.model.quotas import USER
-from kcli.command_line import options
+from kcli.command_line import options, unknown
 from kcli.commands.configs import plan, render, views
 from kcli.commands.configs.entities import QUOTA_TYPES, ConfigEntities
 from kcli.errors import Refused, Setup, Usage, exception_class, few_of
@@ -34,6 +35,8 @@ def _describe_settings(
         existing = _all_names(admin, kind, controllers=controllers) if kind in SUGGESTED else ()
         suggestion = did_you_mean(entities.names[0], existing)
         failures = (suggestion,) if suggestion else ()
+        if kind == "topics" and options.shows_terminal_view() and is_any_topic_hidden(admin, entities.names[:1]):
+            failures = ("It may exist: this user is not authorized to describe a topic with that name.", *failures)
         return Report(render.nobody(kind, entities.names[0]), {"configs": []}, failures, failed=True)
     names = entities.names or _all_names(admin, kind, controllers=controllers)
     answers = admin.describe_configs([ConfigResource(KINDS[kind], name) for name in names], synonyms=True)
@@ -41,9 +44,13 @@ def _describe_settings(
     text = ""
     data = []
     configs_by_name = {}
+    errors: dict[str, Refused] = {}
     for name in names:
         answer = answers[ConfigResource(KINDS[kind], name)]
         text += render.heading(kind, name, every=every)
+        if isinstance(answer, Refused) and options.shows_terminal_view():
+            errors[name] = answer
+            continue
         if isinstance(answer, Refused):
             print_message(text.rstrip("\n"), on_stdout=True)
             raise answer
@@ -53,7 +60,8 @@ def _describe_settings(
         data.append(render.settings_data(kind, name, settings))
     if options.shows_terminal_view():
         text = views.configs(kind, configs_by_name, every=every, is_named=bool(entities.names))
-    return Report(text, {"configs": data})
+        text = text or ("" if errors else "No configs are set.\n")
+    return Report(text, {"configs": data}, unknown.unread_configs(errors))
 
 
 def _only(configs: Sequence[Setting], names: Sequence[str], *, must_exist: bool) -> tuple[Setting, ...]:

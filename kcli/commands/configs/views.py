@@ -30,7 +30,7 @@ def configs(kind: str, configs_by_name: Mapping[str, Sequence[Setting]], *, ever
             sections.append([*labelled_lines("", title), "", *config_table(shown)])
         if is_named and (omitted := len(all_configs) - len(shown)):
             sections.append([f"Use --all to show {omitted} more configs with default values."])
-    return "\n".join("\n".join(lines) + "\n" for lines in sections) or "No configs are set.\n"
+    return "\n".join("\n".join(lines) + "\n" for lines in sections)
 
 
 def quotas(values_by_entity: Iterable[tuple[Entity, Mapping[str, float]]], scram: Mapping[str, Sequence[Scram]]) -> str:

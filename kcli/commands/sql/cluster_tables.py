@@ -8,6 +8,8 @@ from kcli.client.model import ConfigResource, TopicPartition
 from kcli.errors import Refused
 from kcli.groups import lag
 from kcli.groups.lag import Failed
+from kcli.groups.render.lag import unreadable_topics
+from kcli.printing import print_message
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Rows = Iterator[tuple[object, ...]]
@@ -50,7 +52,10 @@ def _groups(admin: Admin, failed: Failed) -> Rows:
 
 def _lag(admin: Admin, failed: Failed) -> Rows:
     polled = lag.poll(admin, (), lambda topic: True)
-    for group in lag.lags(admin, polled, None):
+    lags = lag.lags(admin, polled, None)
+    if note := unreadable_topics(lags, polled.failed):
+        print_message(note)
+    for group in lags:
         for part in group.partitions or ():
             seconds = None if part.lag_ms is None else part.lag_ms / 1000
             yield group.group, part.topic, part.partition, part.committed, part.end, part.lag, seconds

@@ -76,7 +76,7 @@ class Session:
             except duckdb.CatalogException as error:
                 if missing := MISSING_TABLE.search(str(error)):
                     advice = did_you_mean(missing[1], self.table_names) or "SHOW TABLES lists all tables."
-                    raise Failure(f"There is no topic or table '{missing[1]}'.", advice) from error
+                    raise Failure(f"There is no visible topic or table '{missing[1]}'.", advice) from error
                 raise
         return is_complete
 

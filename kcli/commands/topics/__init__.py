@@ -286,6 +286,7 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
     data = [render.data(topic, rows, size_data) for topic, rows in shown]
     document = {"topics": data} if unknown_reason is None else {"topics": data, "reassignmentsKnown": False}
     if options.shows_terminal_view():
+        from kcli.command_line import unknown
         from kcli.commands.topics import overview, views
 
         view = overview.description_text(
@@ -296,7 +297,7 @@ def describe(admin: Admin, request: TopicsRequest) -> Report:
             only_configs=request.topics_with_overrides,
             hides_internal=request.hides_internal(),
         )
-        failures += overview.unread_configs(config_errors)
+        failures += unknown.unread_configs(config_errors)
         return Report(view, document, failures, alarms=views.ALARMS)
     return Report(printed, document, failures)
 

@@ -1,11 +1,10 @@
 """kcli topics list and describe with kcli's own tables: which topics they show, and what they request for that."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, Topic, TopicDescription, TopicListing, TopicPartition
 from kcli.clock import wall_clock_ms
-from kcli.command_line import unknown
 from kcli.commands.topics import size_cells, views
 from kcli.commands.topics.reassignments import query_reassignments
 from kcli.commands.topics.sizes import query_sizes
@@ -70,11 +69,6 @@ def description_text(
         sections = [views.description(row, sizes, now_ms, with_partitions=not only_configs) for row in shown]
     sections.append(views.internal_summary([partitions for _, partitions in hidden]))
     return "\n".join(_text(lines) for lines in sections if lines)
-
-
-def unread_configs(errors: Mapping[str, Refused]) -> tuple[str, ...]:
-    """A line for each reason why the configs of topics are missing from their description."""
-    return tuple(f"Cannot show the configs of {line}" for line in unknown.error_lines(errors))
 
 
 def _with_reassignments(admin: Admin, topics: Sequence[Topic]) -> Sequence[TopicDescription]:

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 import click
 
 from kcli import KAFKA_VERSION, guard
+from kcli.access import hidden
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import FailedItem
@@ -15,6 +16,7 @@ from kcli.command_line import argparse4j, dry_runs, options, unknown
 from kcli.commands.transactions import render
 from kcli.errors import Failure, Refused
 from kcli.groups.plan.groups import incomplete_list_errors as why_missing
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.topics.plan import transactions as plan
 from kcli_protocol.errors import ErrorCode
@@ -194,6 +196,8 @@ def find_hanging(
         for row in uncertain
     }
     hanging = tuple(row for row in hanging if row not in uncertain)
+    if hanging and hidden.may_hide_transactions(admin):
+        print_message(f"{hidden.HIDDEN_TRANSACTIONS}, so these transactions may be active instead of hanging.")
     return Report(render.hanging(hanging), render.hanging_data(hanging, failed), unknown.error_lines(failed))
 
 

@@ -139,6 +139,9 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
         elif broker in with_replicas:
             message = "Broker {broker} is down and has replicas."
             yield Finding("brokers", severity, message + effects, facts, *_dead_broker_remedy(broker, snapshot))
+        elif not snapshot.topics or snapshot.has_hidden_topics:
+            message = "Broker {broker} is down. This user sees no topic with replicas on it."
+            yield Finding("brokers", severity, message, facts, "Start it.")
         else:
             message = "Broker {broker} is registered but down. It has no replicas."
             command = ("cluster", "unregister", "--id", str(broker))

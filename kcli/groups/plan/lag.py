@@ -136,7 +136,7 @@ def _partition_lag(
     if not count:
         return PartitionLag(*partition, offset, end, 0, 0, None, is_exact)
     if since_ms is None or not is_plausible(since_ms):
-        return PartitionLag(*partition, offset, end, count, None, None, is_exact)
+        return PartitionLag(*partition, offset, end, count, None, None, is_exact, readable=bool(log.pieces))
     lag_ms = max(0, now_ms - since_ms, log.newest_ms - since_ms)
     return PartitionLag(*partition, offset, end, count, lag_ms, since_ms, is_exact)
 

@@ -8,9 +8,11 @@ from collections.abc import Callable, Sequence
 from itertools import accumulate
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import GroupLag, PartitionLag
 from kcli.command_line import unknown
 from kcli.command_line.unknown import Failed
+from kcli.errors import few_of
 from kcli.text.tables import GAP, column_widths, table_lines
 from kcli.text.units import format_duration
 
@@ -70,6 +72,15 @@ def partitions(lags: Sequence[GroupLag], format_time: Callable[[int], str], wind
         for row in sorted(lag.partitions or (), key=_largest_first)
     ]
     return _table(rows, window)
+
+
+def unreadable_topics(lags: Sequence[GroupLag], failed: Failed) -> str | None:
+    """A note about the topics that this user may describe but not read. Other read errors are in `failed`."""
+    rows = [row for lag in lags for row in lag.partitions or () if not row.readable]
+    topics = sorted({row.topic for row in rows if TopicPartition(row.topic, row.partition) not in failed})
+    if not topics:
+        return None
+    return f"This user may not read {few_of(topics)}, so the lag counts offsets, not records, and its age is unknown."
 
 
 def rate(records: float | None) -> str:

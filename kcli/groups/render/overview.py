@@ -8,7 +8,7 @@ from kcli.client.model.groups import CONSUMER_PROTOCOL, SHARE_TYPE, Group, Group
 from kcli.text.tables import labelled_lines, table_lines, table_text
 from kcli.text.units import count_of
 
-NO_GROUPS = "There are no groups.\n"
+NO_GROUPS = "No groups are visible to this user.\n"
 NO_LEADER = "no leader"
 UNASSIGNED = "unassigned"
 BEYOND_END = "beyond the end"
@@ -41,7 +41,7 @@ class GroupOverview(NamedTuple):
 def listing(groups: Sequence[GroupListing], *, is_filtered: bool) -> str:
     """A row for each group. The protocol is shown where the type does not imply it, as for Kafka Connect."""
     if not groups:
-        return "No group matches these options.\n" if is_filtered else NO_GROUPS
+        return "No visible group matches these options.\n" if is_filtered else NO_GROUPS
     rows = [(group.id, _type_and_protocol(group), group.state) for group in groups]
     return table_text(("GROUP", "TYPE", "STATE"), rows)
 
@@ -53,7 +53,9 @@ def descriptions(overviews: Iterable[GroupOverview], *, with_members: bool) -> s
         if with_members and group.members:
             sections.append(_member_table(group.members))
         elif partitions is not None:
-            sections.append(_partition_table(group, partitions) if partitions else ["It has no offsets yet."])
+            sections.append(
+                _partition_table(group, partitions) if partitions else ["No offsets are visible to this user."]
+            )
     return "\n".join("\n".join(lines) + "\n" for lines in sections)
 
 

@@ -4,7 +4,7 @@ import { Table } from "../shared/table.js";
 import { heading } from "../shared/widgets.js";
 
 export function groups(root) {
-  const table = new Table("Groups", GROUP_COLUMNS, { endpoint: "groups", empty: "There are no consumer groups." });
+  const table = new Table("Groups", GROUP_COLUMNS, { endpoint: "groups", empty: "No consumer groups are visible." });
   root.append(heading("Groups"), table.root);
   return { update: () => table.update() };
 }

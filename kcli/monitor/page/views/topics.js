@@ -52,7 +52,7 @@ export function topics(root) {
   internal.onchange = () => table.change({ internal: internal.checked, from: "" });
   const actions = [el("label", {}, internal, " Internal topics")];
   const selection = () => ({ internal: String(internal.checked) });
-  const table = new Table("Topics", COLUMNS, { endpoint: "topics", selection, actions, empty: "There are no application topics yet." });
+  const table = new Table("Topics", COLUMNS, { endpoint: "topics", selection, actions, empty: "No application topics are visible." });
   root.append(heading("Topics", changeButton("Create topic", creation, { class: "primary" })), table.root);
   return { update: () => table.update() };
 }

@@ -24,9 +24,13 @@ commit g orders 0 13
 def test_one_look_has_its_schema(tmp_path: Path) -> None:
     script = Script(tmp_path)
     script(TROUBLE.strip())
+    unanswered = [
+        "broker 2: The broker at host2:9092 did not answer DescribeLogDirs within 30 s",
+        "Unknown: groups, log directories, broker settings. broker 2: no answer",
+    ]
     for interval in ("0", "0.01"):
         out, err, code = run(["monitor", "--once", "--interval", interval, "--output", "json"], script.world, tmp_path)
-        assert (err, code) == ("", 0)
+        assert (err.splitlines(), code) == (unanswered, 0)
         validate(json.loads(out), SCHEMA)
 
 

@@ -208,7 +208,7 @@ def test_the_cluster_is_in_tables(sql, node):
 @pytest.mark.parametrize(
     ("args", "message"),
     [
-        (["FROM text"], "There is no topic or table 'text'.\nDid you mean texts?\n"),
+        (["FROM text"], "There is no visible topic or table 'text'.\nDid you mean texts?\n"),
         (["SELEC 1"], "Parser Error: "),
         (["SELECT valeu FROM texts"], 'Binder Error: Referenced column "valeu" not found'),
         ([" "], "The query is empty."),

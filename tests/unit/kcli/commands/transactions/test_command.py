@@ -53,7 +53,8 @@ def test_transactions_unknown_to_their_coordinator_are_hanging(world: World, tmp
         (0, 9, 20),
         (1, 10, 3),
     ]
-    assert world.asked == ["describe_topics", "describe_producers", "list_transactions", "describe_transactions"]
+    # The last request checks whether the list of transactions may be incomplete.
+    assert world.asked == ["describe_topics", "describe_producers", "list_transactions", *["describe_transactions"] * 2]
 
 
 def test_brokers_are_asked_only_about_their_partitions(world: World, tmp_path: Path) -> None:

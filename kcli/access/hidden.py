@@ -1,0 +1,39 @@
+"""Detects what brokers hide: their lists omit the resources that a user may not describe, and report no error.
+
+A conclusion from the absence of something, such as "this broker has no replicas", has to rule that out first.
+"""
+
+from collections.abc import Collection, Iterable
+
+from kcli.client.admin import Admin
+from kcli.client.model.moves import LogDirectory
+from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
+
+HIDDEN_TOPICS = "Brokers have replicas of topics that this user is not authorized to describe"
+HIDDEN_TRANSACTIONS = "This user is not authorized to describe all transactional IDs"
+# Only a permission on all transactional IDs is likely to cover this one.
+_UNUSED_TRANSACTIONAL_ID = "kcli-permission-check"
+
+
+def has_hidden_topics(admin: Admin, directories: Iterable[LogDirectory], visible_topics: Collection[str]) -> bool:
+    """Whether log directories, which brokers describe in full, have a topic that this user may not describe."""
+    stored_topics = {replica.topic for directory in directories for replica in directory.replicas}
+    return is_any_topic_hidden(admin, stored_topics.difference(visible_topics))  # others are new, or deleted
+
+
+def is_any_topic_hidden(admin: Admin, names: Collection[str]) -> bool:
+    """Brokers check the permission first, so a hidden topic need not exist."""
+    try:
+        admin.describe_topics(sorted(names))
+    except Refused as error:
+        if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION):
+            raise
+        return error.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    return False
+
+
+def may_hide_transactions(admin: Admin) -> bool:
+    """Whether a list of transactions may be incomplete. ACLs that only restrict certain IDs are not detected."""
+    result = admin.describe_transactions([_UNUSED_TRANSACTIONAL_ID])[_UNUSED_TRANSACTIONAL_ID]
+    return isinstance(result, Refused) and result.code == ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
