@@ -38,6 +38,7 @@ class Table(StrEnum):
     BROKER = "broker", "Brokers, with the same client", "kcli", "Apache Kafka"
     BROKER_CPU = "broker_cpu", "Broker CPU time per producer flush", "kcli", "Apache Kafka"
     TOOLS = "tools", "Tools, with the same broker", "kcli", "Apache Kafka"
+    PRODUCERS = "producers", "producer-perf-test and other tools, with the same broker", "kcli", "Other tool"
     TOOL_CPU = "tool_cpu", "Tool CPU time per record", "kcli", "Apache Kafka"
     LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
     SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"

@@ -7,7 +7,7 @@ counts for neither tool, and so neither do its start and its connection.
 import re
 import shutil
 import subprocess
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 
 from tests.perf import tools
@@ -15,7 +15,7 @@ from tests.perf.bench import Bench, Row, Table, in_turn
 from tests.perf.measures import level, output
 from tests.perf.steady import MIN_READ_RECORDS, ONE_PARTITION, QUICK_DELETION, System
 from tests.perf.throughput import LARGE, RECORD_BYTES, speeds
-from tests.perf.tools import WARMUP_SHARE, Measurement
+from tests.perf.tools import WARMUP_SHARE, Measurement, Tool
 from tests.support.broker import Broker
 
 PROGRAM = "rdkafka_performance"
@@ -29,7 +29,6 @@ Settings = Mapping[str, object]
 DEFAULT_IN_FLIGHT = 5
 SMALL: Settings = {"acks": 1, "batch.size": 16_384, "linger.ms": 5}
 WRITTEN: Mapping[str, Settings] = {
-    "16 KB batches, 5 requests in flight": {**SMALL, IN_FLIGHT: DEFAULT_IN_FLIGHT},
     "16 KB batches, 100 requests in flight": {**SMALL, IN_FLIGHT: 100},
     "900 KB batches, 5 requests in flight": {**LARGE, IN_FLIGHT: DEFAULT_IN_FLIGHT},
 }
@@ -80,20 +79,23 @@ def _read(bench: Bench, system: System, settings: Settings) -> tuple[list[Measur
 
 
 def _written(bench: Bench, system: System, settings: Settings) -> tuple[list[Measurement], list[Measurement]]:
-    """Each run writes a new topic."""
     records = max(MIN_WRITTEN_RECORDS, bench.records(WRITTEN_RECORDS))
+    ours = partial(write_with_perf_test, system, tools.ours, records, settings)
+    theirs = partial(write_with_librdkafka, system, records, settings)
+    return in_turn(bench.rounds, ours, theirs, written=records * RECORD_BYTES)
 
-    def ours(topic: str) -> Measurement:
-        return tools.with_backlog(tools.produce(tools.ours, system.bootstrap, topic, records, settings), records)
 
-    def theirs(topic: str) -> Measurement:
-        return _run(system.bootstrap, topic, records, settings, "-P", "-s", str(RECORD_BYTES))
+def write_with_perf_test(system: System, tool: Tool, records: int, settings: Settings) -> Measurement:
+    """Produce to a new topic with the producer-perf-test of kcli or of Kafka."""
+    with system.topic(ONE_PARTITION) as topic:
+        result = system.measure(partial(tools.produce, tool, system.bootstrap, topic, records, settings))
+    return tools.with_backlog(result, records)
 
-    def measure(write: Callable[[str], Measurement]) -> Measurement:
-        with system.topic(ONE_PARTITION) as topic:
-            return system.measure(partial(write, topic))
 
-    return in_turn(bench.rounds, partial(measure, ours), partial(measure, theirs), written=records * RECORD_BYTES)
+def write_with_librdkafka(system: System, records: int, settings: Settings) -> Measurement:
+    """Produce to a new topic with librdkafka's tool."""
+    with system.topic(ONE_PARTITION) as topic:
+        return system.measure(partial(_run, system.bootstrap, topic, records, settings, "-P", "-s", str(RECORD_BYTES)))
 
 
 def _run(bootstrap: str, topic: str, records: int, settings: Settings, *options: str) -> Measurement:

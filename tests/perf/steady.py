@@ -118,8 +118,7 @@ Systems = Mapping[type[Node], System]
 
 def single(bench: Bench) -> Iterator[Row]:
     systems = _start(bench, lambda kind: kind(bench.folder / kind.__name__, QUICK_DELETION))
-    tables = {ONE_PARTITION: list(PAIRINGS), MANY_PARTITIONS: [Table.BROKER]}
-    first_row, *other_rows = _written(bench, "1 broker", systems, tables)
+    first_row, *other_rows = _written(bench, "1 broker", systems, [ONE_PARTITION, MANY_PARTITIONS])
     yield first_row._replace(headline="Throughput of 1 broker under Kafka's producer: 1 partition, 1 KB records")
     yield from other_rows
     yield from _read(bench, "1 broker", systems)
@@ -131,7 +130,7 @@ def single(bench: Bench) -> Iterator[Row]:
 
 def cluster(bench: Bench) -> Iterator[Row]:
     systems = _start(bench, lambda kind: Trio(kind, bench.folder / kind.__name__, QUICK_DELETION))
-    yield from _written(bench, "3 brokers", systems, {ONE_PARTITION: [Table.BROKER]})
+    yield from _written(bench, "3 brokers", systems, [ONE_PARTITION])
     yield _latency(bench, "3 brokers", systems)
 
 
@@ -140,24 +139,18 @@ def _start(bench: Bench, new_cluster: Callable[[type[Node]], Node | Trio]) -> Sy
     return {kind: System(bench.stack.enter_context(new_cluster(kind)), tool) for kind, tool in own_tools.items()}
 
 
-def _written(bench: Bench, size: str, systems: Systems, tables: Mapping[Load, Sequence[Table]]) -> Iterator[Row]:
-    """Warm the systems up with all loads, then measure each load for its tables."""
-    writers = {
-        (load, pairing): Writer(bench, systems[pairing.tool_kind].tool, systems[pairing.kind], load)
-        for load in tables
-        for pairing in (*(PAIRINGS[table] for table in tables[load]), ALL_KAFKAS)
-    }
+def _written(bench: Bench, size: str, systems: Systems, loads: Sequence[Load]) -> Iterator[Row]:
+    """Warm the systems up with all loads, then measure each load with Kafka's tool."""
+    tool = systems[StockKafka].tool
+    writers = {(load, kind): Writer(bench, tool, system, load) for load in loads for kind, system in systems.items()}
 
     # The first runs are short. Kafka's tool then loads both systems for whole runs.
-    for writer in writers.values():
-        writer.warm_up()
-    for writer in [writer for (_, pairing), writer in writers.items() if pairing.tool_kind is StockKafka] * WARM_UPS:
+    for writer in [*writers.values()] * (1 + WARM_UPS):
         writer.warm_up()
     runs = in_turns(bench.rounds, {key: writer.measure for key, writer in writers.items()})
-    for load in tables:
-        for table in tables[load]:
-            what = f"Producer throughput, {size}, {load.name}"
-            yield _rate(what, table, runs[load, PAIRINGS[table]], runs[load, ALL_KAFKAS])
+    for load in loads:
+        what = f"Producer throughput, {size}, {load.name}"
+        yield _rate(what, Table.BROKER, runs[load, Broker], runs[load, StockKafka])
 
 
 def _read(bench: Bench, size: str, systems: Systems) -> Iterator[Row]:
