@@ -76,7 +76,8 @@ def _arguments(connection: Connection, client_configs: Collection[str], defaults
 
 
 def _unsupported(feature: str) -> Setup:
-    return Setup(f"--client kafka-python ({kafka.__version__}) does not support {feature}", "Remove it, or --client.")
+    message = f"--client kafka-python ({kafka.__version__}) does not support {feature}"
+    return Setup(message, "Remove it, or omit --client.")
 
 
 def _value(settings: TypedSettings, name: str, default: object) -> object:
