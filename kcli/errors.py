@@ -16,6 +16,7 @@ SUCCESS = 0
 FAILED = 1
 INTERRUPTED = 130
 FEW = 5  # names in a message
+CONTROLLER_ADDRESS = "This is a controller's address. Specify the address of a broker."
 NO_BROKER = "Start one with 'kcli cluster up', or specify yours with --bootstrap-server HOST:PORT."
 
 

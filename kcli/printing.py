@@ -34,13 +34,16 @@ def print_result(text: str, *, nl: bool = True, text_only: bool = False, alarms:
     if text_only and not is_text_output():
         return
     if sys.stdout.isatty():
-        clear_progress()
         text = _escape_control_characters(text)
         if alarms and not os.environ.get("NO_COLOR") and not _is_dumb_terminal():
             words = "|".join(map(re.escape, alarms))
             text = re.sub(rf"(?<!\S)(?:{words})(?![\w-])", lambda match: RED.format(match[0]), text)
-    # A name may contain what looks like a color code, which click would remove in a pipe.
-    click.echo(text, nl=nl, color=True)  # noqa: TID251
+        with _progress_lock:
+            clear_progress()
+            click.echo(text, nl=nl, color=True)  # noqa: TID251
+    else:
+        # A name may contain what looks like a color code, which click would remove in a pipe.
+        click.echo(text, nl=nl, color=True)  # noqa: TID251
 
 
 def print_message(text: str, *, nl: bool = True, on_stdout: bool = False, required: bool = False) -> None:

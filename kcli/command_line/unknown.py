@@ -1,5 +1,6 @@
 """Errors of single groups, partitions and brokers: as text with one line for each reason, and as JSON data."""
 
+import re
 from collections.abc import Collection, Mapping
 
 from kcli.client.model import TopicPartition
@@ -8,6 +9,8 @@ from kcli.errors import Refused, error_message, few_of
 
 # Used instead of Kafka's messages, which claim more than is known, or mention only one group.
 REASONS = {3: "does not exist", 5: "no leader", 15: "no coordinator", 69: "no such group"}
+# If Apache Kafka denies an operation on the cluster, its message describes the request as a Java object.
+JAVA_REQUEST = re.compile(r"Request Request\(.*\) (?=is not authorized|needs )")
 Failed = Mapping[FailedItem, Refused] | Mapping[TopicPartition, Refused] | Mapping[str, Refused]
 
 
@@ -16,7 +19,7 @@ def error_lines(failed: Failed) -> tuple[str, ...]:
     names_by_reason: dict[str, list[str]] = {}
     for item, error in failed.items():
         has_standard_message = error.message == error_message(error.code) or item_name(item) in error.message
-        reason = (REASONS.get(error.code) if has_standard_message else None) or error.message.rstrip(".")
+        reason = (REASONS.get(error.code) if has_standard_message else None) or short_reason(error.message)
         names_by_reason.setdefault(reason, []).append(item_name(item))
     return lines_by_reason(names_by_reason)
 
@@ -24,6 +27,11 @@ def error_lines(failed: Failed) -> tuple[str, ...]:
 def unread_configs(errors: Mapping[str, Refused]) -> tuple[str, ...]:
     """A line for each reason why configs are missing from a view."""
     return tuple(f"Cannot show the configs of {line}" for line in error_lines(errors))
+
+
+def short_reason(message: str) -> str:
+    """An error's message for the end of a line: without its period, and without a Java object."""
+    return JAVA_REQUEST.sub("The request ", message).rstrip(".")
 
 
 def lines_by_reason(names: Mapping[str, Collection[str]]) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ from kcli.perf.latency_run import LatencyResult, LatencyRun, RecordShape
 from kcli.perf.limits import Limits, with_checks
 from kcli.printing import print_message, print_result
 from kcli.report import Report
+from kcli.waits import Wait
 
 REPORT_INTERVAL = 1000  # records
 PARTITIONS = REPLICAS = 1
@@ -159,7 +160,7 @@ def command(connection: Connection, producer_acks: str, request: LatencyRequest,
         disk_check.check_room(
             connection, [topic], Writing(num_records, record_bytes, is_compressed=producer.codec != 0)
         )
-    with stop_on_signals():
+    with stop_on_signals(), Wait("the records to be produced and consumed"):
         run = LatencyRun(topic, shape, connection, producer, fetch, on_latency=print_latency, notice=bar.warn)
         result = run.run(num_records, limits.duration_ms)
     return _report(result, request, limits, connection)

@@ -159,7 +159,7 @@ def _run_query(
         except Failure as failure:
             if offered.is_not_offered(admin, failure):
                 return _Answer(queries.no_update, _reasons(failed), (part,))
-            return _Answer(queries.no_update, (*_reasons(failed), failure.message.rstrip(".")))
+            return _Answer(queries.no_update, (*_reasons(failed), unknown.short_reason(failure.message)))
         failures = offered.real_failures(admin, failed)
     lacking = (
         plan.REASSIGNMENTS if (part, item) == (plan.TOPICS, plan.REASSIGNMENTS) else part

@@ -98,7 +98,8 @@ def check_records(given: Given) -> None:
     """Raise Usage unless the number of records is given, once. With --duration, none is needed."""
     counts = given.has("messages") + given.has("num-records")
     if counts > 1 or not (counts or given.has("duration")):
-        raise Usage("Exactly one of the following arguments is required: [messages], [num-records]")
+        advice = None if counts else "Add --num-records N, or --duration 60s."
+        raise Usage("Exactly one of the following arguments is required: [messages], [num-records]", advice)
 
 
 def warn_of_old_names(given: Given) -> None:

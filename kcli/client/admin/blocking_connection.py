@@ -14,7 +14,7 @@ from kcli.client.admin.api_codecs import ApiCodec, codec, codec_of
 from kcli.client.connection import Address
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
-from kcli.errors import Refused, Setup, Unreachable
+from kcli.errors import CONTROLLER_ADDRESS, Refused, Setup, Unreachable
 from kcli.waits import Wait
 from kcli_protocol import api, frames
 from kcli_protocol.api_keys import ApiKey
@@ -131,7 +131,8 @@ class BlockingConnection:
         name = api_codec.name
         version = self._version(api_codec)
         if version is None:
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The broker at {self.named} does not support {name}")
+            advice = CONTROLLER_ADDRESS if api_codec.key == ApiKey.METADATA and not self.supports(name) else None
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, f"The broker at {self.named} does not support {name}", advice)
         try:
             bodies = [api_codec.encode(version, request) for request in requests]
         except (struct.error, ValueError) as error:

@@ -29,7 +29,7 @@ from kcli.client.pipeline.api_versions import THROTTLED_FROM, VERSIONS, api_name
 from kcli.client.pipeline.meter import CLIENT, Meter
 from kcli.client.transport import cluster_check, request_trace, sockets
 from kcli.client.transport.deadlines import Deadline, in_seconds, receive, send
-from kcli.errors import Failure, HungUp, Refused, Unreachable
+from kcli.errors import CONTROLLER_ADDRESS, Failure, HungUp, Refused, Unreachable
 from kcli_protocol import api as protocol
 from kcli_protocol import frames
 from kcli_protocol.api_keys import ApiKey
@@ -184,7 +184,8 @@ class BrokerConnection:
         version = api_versions.common_version(api, oldest, newest)
         if version is None:
             message = f"The broker at {self.named} and kcli support no common version of {api_name(api)}"
-            raise Refused(ErrorCode.UNSUPPORTED_VERSION, message)
+            advice = CONTROLLER_ADDRESS if api == ApiKey.METADATA and api not in self._versions else None
+            raise Refused(ErrorCode.UNSUPPORTED_VERSION, message, advice)
         self._common_versions[api] = version
         return version
 

@@ -24,6 +24,8 @@ SCHEMA_CHOICES = (
     "--schemas registers the schemas in the target registry, and rewrites the schema IDs. "
     "--keep-schema-ids copies the bytes unchanged."
 )
+# A batch that is cut gets a header of its own, so a small copy can be much larger than its share of the source.
+MIN_ANNOUNCED_BYTES = 100_000
 WITHOUT_COMPARISON = "--keep-schema-ids copies the bytes unchanged, without contacting a registry."
 NAME_TARGET_REGISTRY = (
     "Configure it with kcli context set NAME --schema-registry URL, or with schema.registry.url in the --to-config "
@@ -223,10 +225,13 @@ def plan_lines(plan: CopyPlan, *, dry_run: bool) -> list[str]:
     if plan.is_repeated:
         lines.append("This command has run before: only newer records are copied. --restart copies all again.")
     verb = "Would copy" if dry_run else "Copying"
-    size = f"what matches among {describe_size(plan.estimate)}" if plan.is_filtered else describe_size(plan.estimate)
+    estimate = plan.estimate
+    is_small = estimate.is_exact and estimate.bytes < MIN_ANNOUNCED_BYTES
+    size = count_of(estimate.records, "record") if is_small else f"{describe_size(estimate)},"
+    selection = f"what matches among {size}" if plan.is_filtered else size
     targets = few_of(dict.fromkeys(route.target for route in plan.routes.values()))
     cluster = f" at {plan.target_cluster}" if plan.target_cluster else ""
-    return [*lines, f"{verb} {size}, from {few_of(plan.routes)} to {targets}{cluster}."]
+    return [*lines, f"{verb} {selection} from {few_of(plan.routes)} to {targets}{cluster}."]
 
 
 def text(result: CopyResult) -> str:

@@ -47,7 +47,7 @@ def cancel(
         cancel_log_dir_moves(admin, present_directories, timeout_ms, is_shown=True)
         data["logDirMoves"] = render.log_dir_moves_data(present_directories)
     else:
-        print_result(render.NO_MOVES if not preserve_throttles else f"{render.NO_MOVES}\n", nl=False, text_only=True)
+        print_result(render.NO_MOVES, nl=preserve_throttles or options.shows_terminal_view(), text_only=True)
     if preserve_throttles:
         return Report("", data)
     replicas = {broker for move in moves for broker in move.replicas}

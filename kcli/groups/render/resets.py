@@ -92,7 +92,7 @@ def reset_preview(plans: Plans, *, as_table: bool = False) -> list[str]:
     ]
     skipped = count_with_s(sum(reset.skipped for _, reset in all_resets), "record")
     repeated = sum(reset.repeated for _, reset in all_resets)
-    total = f"{count_with_s(len(rows), 'partition')}: {skipped} would be skipped, {repeated} read again."
+    total = f"{count_with_s(len(rows), 'partition')}: {skipped} to skip, {repeated} to read again."
     return [*preview_lines(rows, as_table=as_table), total]
 
 

@@ -3,6 +3,7 @@
 from kcli.client.model import TopicPartition
 from kcli.command_line import unknown
 from kcli.errors import Refused
+from kcli_protocol.errors import ErrorCode
 
 
 def test_each_reason_has_a_line_with_a_few_names_and_a_count() -> None:
@@ -30,3 +31,9 @@ def test_a_specific_message_is_the_reason_unless_it_names_a_single_item() -> Non
         "error": "GROUP_ID_NOT_FOUND",
         "message": "Group g not found.",
     }
+
+
+def test_a_denied_request_is_reported_without_its_java_object() -> None:
+    message = "Request Request(processor={}, listenerName=ListenerName(A), buffer=null) needs DESCRIBE permission."
+    failed = {broker: Refused(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message.format(broker)) for broker in (1, 2)}
+    assert unknown.error_lines(failed) == ("broker 1, broker 2: The request needs DESCRIBE permission",)

@@ -68,7 +68,7 @@ def test_a_broker_that_speaks_only_other_versions_is_refused() -> None:
     with ScriptedBroker({"Metadata": listed()}, {"Metadata": (90, 91)}) as broker, admin(broker) as kafka:
         with pytest.raises(Refused, match="does not support Metadata") as refused:
             kafka.list_topics()
-        assert refused.value.name == "UNSUPPORTED_VERSION"
+        assert (refused.value.name, refused.value.advice) == ("UNSUPPORTED_VERSION", None)
 
 
 def test_a_topic_may_go_on_over_several_pages() -> None:

@@ -87,7 +87,7 @@ def test_on_a_terminal_a_reset_shows_a_preview_and_asks(
     assert err == (
         "app  t-0: 5 -> 3, repeats 2 record(s)\n"
         "app  t-1: none -> 3, had no committed offset\n"
-        "2 partition(s): 0 record(s) would be skipped, 2 read again.\n"
+        "2 partition(s): 0 record(s) to skip, 2 to read again.\n"
         "Reset these offsets at localhost:9092? [y/N]: Nothing was changed.\n"
     )
     assert (code, world.committed["app"]) == (1, {("t", 0): CommittedOffset(5, 2, "note")})
@@ -100,18 +100,18 @@ def test_a_long_plan_is_cut_and_summed_up(world: World, tmp_path: Path, monkeypa
     _, err, _ = run_command("--reset-offsets --group app --topic wide --to-earliest --dry-run", world, tmp_path)
     lines = err.splitlines()
     assert len(lines) == 40
-    assert lines[-2:] == ["and 962 more", "1000 partition(s): 0 record(s) would be skipped, 0 read again."]
+    assert lines[-2:] == ["and 962 more", "1000 partition(s): 0 record(s) to skip, 0 to read again."]
 
 
 def test_a_terminal_shows_each_partition_of_a_reset_once(world: World, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr("sys.stdin", TerminalText("y\n"))
     out, err, _ = run(["consumer-groups", *RESET.split(), "--dry-run"], world, tmp_path, columns=80)
-    assert (out.count("app "), err) == (2, "2 partitions: 0 records would be skipped, 2 read again.\n")
+    assert (out.count("app "), err) == (2, "2 partitions: 0 records to skip, 2 to read again.\n")
     out, err, _ = run(["groups", "reset", "app", "--to", "latest"], world, tmp_path, columns=80)
     assert err.splitlines()[:3] == [
         "TOPIC  PARTITION  OFFSET  NEW-OFFSET  EFFECT",
         "t              0       5           9  skips 4 records",
-        "1 partition: 4 records would be skipped, 0 read again.",
+        "1 partition: 4 records to skip, 0 to read again.",
     ]
     assert err.count("Reset these offsets at ") == 1
     assert (out.strip(), world.committed["app"]["t", 0].offset) == ("Reset group app in 1 partition.", 9)
@@ -202,7 +202,7 @@ def test_the_effect_on_a_running_group_is_shown_before_it_is_stopped(world, tmp_
     out, err, code = run_command(f"{line} --dry-run", world, tmp_path)
     assert err == (
         "busy  t-0: 5 -> 6, skips 1 record(s)\n"
-        "1 partition(s): 1 record(s) would be skipped, 0 read again.\n"
+        "1 partition(s): 1 record(s) to skip, 0 to read again.\n"
         "Group 'busy' has active members. Stop them before --execute.\n"
     )
     assert (code, out.split()[-4:]) == (0, ["busy", "t", "0", "6"])
