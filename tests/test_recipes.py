@@ -1,0 +1,99 @@
+"""The recipes of docs/internals/development.md, followed on a copy of the repository with the code that they show."""
+
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from tests.support.pages import ROOT, code_blocks
+from tests.support.schemas import format_schema
+
+GUIDE = (ROOT / "docs/internals/development.md").read_text()
+SCHEMA = {
+    "$schema": "https://json-schema.org/draft/2020-12/schema",
+    "title": "kcli brokers-count --output json",
+    "type": "object",
+    "required": ["brokers"],
+    "additionalProperties": False,
+    "properties": {"brokers": {"type": "integer"}},
+}
+# This continues the golden text of the guide, whose cluster has three brokers.
+MORE_GOLDEN_TEXT = """
+rack 1 East
+----
+ok
+
+kcli brokers-count --without-rack
+----
+2
+
+kcli brokers-count --rack East --without-rack
+----
+! Option "[rack]" can't be used with option "[without-rack]"
+! Try 'kcli brokers-count --help'.
+exit 1
+
+kcli doctor rack-names
+----
+warning   rack-names: The rack of broker 1 is not in lowercase.
+          Change broker.rack, and restart.
+1 warning; 1 check of 3 brokers.
+exit 2
+"""
+# The tests that hold every command and every check to a rule.
+TESTS_OF_ALL_COMMANDS = (
+    "tests/unit/kcli/command_line/test_help.py",
+    "tests/unit/kcli/test_cli.py::test_the_readme_lists_every_command_once",
+    "tests/unit/kcli/commands/doctor/test_command.py::test_the_page_names_every_check_once",
+)
+
+
+def recipe(heading: str, language: str = "python") -> list[str]:
+    """The code blocks below a heading of the guide."""
+    (section,) = re.findall(rf"^### {re.escape(heading)}\n(.*?)^##", GUIDE, re.MULTILINE | re.DOTALL)
+    return code_blocks(section, language)
+
+
+def insert_before(path: Path, anchor: str, text: str) -> None:
+    before, after = path.read_text().split(anchor)
+    path.write_text(f"{before}{text}{anchor}{after}")
+
+
+def add_command_with_options(copy: Path) -> None:
+    (module,) = recipe("Add a command")
+    (with_options,) = recipe("Add an option")
+    imports, _ = module.split("@click.command")
+    (copy / "kcli/commands/brokers_count.py").write_text(imports + with_options)
+    insert_before(copy / "kcli/cli.py", '"history": "', '"brokers-count": "Count the brokers of a cluster.",\n')
+    insert_before(copy / "docs/reference/overview.md", "`brokers`, `lag`", "`brokers-count`, ")
+    (copy / "schemas/output/brokers-count.schema.json").write_text(format_schema(SCHEMA))
+    (golden_text,) = recipe("Golden tests", language="")
+    (copy / "tests/golden/brokers_count").mkdir()
+    (copy / "tests/golden/brokers_count/all.txt").write_text(golden_text + MORE_GOLDEN_TEXT)
+
+
+def add_doctor_check(copy: Path) -> None:
+    function, table_entry = recipe("Add a check to `kcli doctor`")
+    insert_before(copy / "kcli/doctor/plan/balance.py", "def racks(", f"{function}\n\n")
+    insert_before(copy / "kcli/doctor/plan/__init__.py", '"racks": Check(', table_entry)
+    insert_before(copy / "docs/reference/doctor-checks.md", "| `racks` |", "| `rack-names` | Racks in uppercase. |\n")
+
+
+def run_pytest(copy: Path, *args: str) -> None:
+    line = [sys.executable, "-m", "pytest", "--quiet", "--basetemp", copy / "tmp", *args]
+    result = subprocess.run(line, cwd=copy, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_a_command_an_option_and_a_check_from_the_recipes_work_and_pass_the_common_tests(tmp_path: Path) -> None:
+    for directory in ("kcli", "docs", "schemas", "tests"):
+        shutil.copytree(ROOT / directory, tmp_path / directory, symlinks=True)
+    shutil.copy(ROOT / "pyproject.toml", tmp_path)
+    add_command_with_options(tmp_path)
+    add_doctor_check(tmp_path)
+
+    run_pytest(tmp_path, "tests/test_reference.py", "--rewrite")
+    golden_test = "tests/golden/test_commands.py::test_a_command_prints_what_is_written[brokers_count/all]"
+    run_pytest(tmp_path, golden_test, *TESTS_OF_ALL_COMMANDS)
+    assert "`--rack RACK`" in (tmp_path / "docs/reference/commands/brokers-count.md").read_text()
