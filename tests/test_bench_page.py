@@ -38,13 +38,15 @@ def test_a_table_of_cpu_time_has_both_builds() -> None:
 
 def test_the_readme_has_the_headlines_and_the_worst_load_of_the_broker() -> None:
     assert blocks(run_with(steady=[AHEAD, DETAIL], cpu=[PLAIN, KEYED, SPREAD, TOOL]))["begin"].splitlines()[2:] == [
-        "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x |",
-        "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** |",
+        "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x (2.0 to 3.0) |",
+        "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) |",
+        "",
+        "Machine: 2 cores. Rounds: 3.",
     ]
 
 
 def test_if_the_broker_is_never_behind_the_readme_has_the_worst_load_of_the_tools() -> None:
-    assert blocks(run_with(cpu=[PLAIN, TOOL]))["begin"].splitlines()[2:] == [
+    assert blocks(run_with(cpu=[PLAIN, TOOL]))["begin"].splitlines()[2:-2] == [
         "| Tool CPU time per record: JSON input | 8.0 µs | 2.0 µs | **0.25x** |",
     ]
 

@@ -42,7 +42,9 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^\w+ +(brokers|listeners): Broker 2 ",
             r"^1002$",
             r"^3 +before .*\n +after +.*#",
+            r"^Successfully completed leader election \(PREFERRED\) for partitions .*orders-\d",
             r"^20000 records sent, ",
+            r"^Reassignment of partition orders-3 is completed\.$",
         ],
     },
     "three brokers": {

@@ -98,7 +98,8 @@ def _headlines(run: Run) -> str:
             break
     titles = ("Benchmark", "kcli", "Apache Kafka", "Ratio (above 1: kcli is better)")
     warning = f"\n\nNot measured: {', '.join(run.missing)}." if run.missing else ""
-    return _markdown(titles, ((row.headline, *_figures(row), _ratio(row)) for row in rows)) + warning
+    markdown = _markdown(titles, ((row.headline, *_figures(row), _ratio_and_spread(row)) for row in rows))
+    return f"{markdown}\n\nMachine: {run.machine}. Rounds: {run.rounds}.{warning}"
 
 
 def _is_behind(row: Row) -> bool:

@@ -32,26 +32,26 @@ def demonstrate(shell: Shell) -> None:
     show(
         "A broker is killed. The others take over, and have every record.",
         "kcli cluster kill 0",
-        "kcli topics --describe --topic first",
-        "kcli consume first --from-beginning --until latest > records.txt",
+        "kcli topics describe first",
+        "kcli consume first --until latest > records.txt",
         f"seq 1 {RECORDS} > written.txt && sort -n records.txt | cmp - written.txt && echo 'No record is lost.'",
     )
     show("It comes back, and catches up.", "kcli cluster start 0")
     shell.output(WAIT_FOR_REPLICAS)
+    show("An election gives it its partitions back.", "kcli leader-election preferred")
+    show("How fast is it?", "kcli perf produce first --num-records 50000 --keys 1000")
     show(
-        "An election gives it its partitions back.",
-        "kcli leader-election --election-type preferred --all-topic-partitions",
-    )
-    show(
-        "How fast is it?",
-        "kcli producer-perf-test --topic first --num-records 50000 --record-key-range 1000 --key-distribution range",
-    )
-    show(
-        "A fourth broker joins. As in Kafka, --generate proposes new places for all replicas.",
+        "A fourth broker joins, and a reassignment moves the topic to brokers 1, 2 and 3.",
         "kcli cluster add",
-        "kcli reassign --generate",
+        "kcli reassign generate first --brokers 1,2,3 --plan-file plan.json",
+        "kcli reassign execute plan.json --throttle 50MB",
+        "kcli reassign verify plan.json --wait",
     )
-    show("kcli's own plan copies as little as it can.", "kcli reassign balance --execute --yes", "kcli cluster status")
+    show(
+        "Broker 0 is empty now. kcli's own planner evens that out, and copies as little as it can.",
+        "kcli reassign balance --execute --yes",
+        "kcli cluster status",
+    )
 
 
 def main() -> None:
