@@ -400,6 +400,9 @@ def _suggest_command(name: str, rest: Sequence[str]) -> str:
     if hint := hints.WORD_HINTS[""].get(name):
         return hint
     command = old_names.COMMON_GUESSES.get(name) or spelling.nearest(name, [*COMMANDS, *ALIASES])
+    if (hyphenated := "-".join([name, *rest[:1]])) in COMMANDS:
+        command = hyphenated
+        rest = rest[1:]
     if command is None:
         related = spelling.related(name, COMMANDS)
         return f"See kcli {related} --help: {COMMANDS[related]}" if related else "Try 'kcli --help'."

@@ -98,18 +98,21 @@ def command_help(ctx: click.Context, action: str | None = None, *, complete: boo
         blocks += [_option_section(page, kind, columns) for kind in Kind if kind is not Kind.ACTION]
         blocks += details
     else:
-        if len(page.options_of(Kind.ACTION)) > 1:
-            options = page.options_of(Kind.MAIN) + page.options_of(Kind.RARE)
-            advice = f"{ctx.command_path} ACTION --help describes an action, and --help-all all options."
-            blocks += [[*chain(*details)], _option_names(page, Kind.MAIN, options, advice, columns)]
-        else:
-            options = page.options_of(Kind.RARE)
-            ending = _option_names(page, Kind.RARE, options, "--help-all describes all options.", columns)
-            blocks += [_option_section(page, Kind.MAIN, columns), *details, ending]
+        blocks += _short_ending(ctx, page, details, columns)
         height = sum(len(lines) + 1 for lines in blocks if lines)
         if sys.stdout.isatty() and height > shutil.get_terminal_size().lines:
             blocks.append(blocks.pop(blocks.index(examples)))
     return "\n\n".join("\n".join(lines) for lines in blocks if lines)
+
+
+def _short_ending(ctx: click.Context, page: HelpPage, details: Sequence[list[str]], columns: int) -> list[list[str]]:
+    """The blocks of the short help that follow its commands: the options, and the further paragraphs."""
+    rare = page.options_of(Kind.RARE)
+    if len(page.options_of(Kind.ACTION)) > 1:
+        advice = f"{ctx.command_path} ACTION --help describes an action, and --help-all all options."
+        return [[*chain(*details)], _option_names(page, Kind.MAIN, page.options_of(Kind.MAIN) + rare, advice, columns)]
+    names = _option_names(page, Kind.RARE, rare, "--help-all describes all options.", columns)
+    return [_option_section(page, Kind.MAIN, columns), *details, names]
 
 
 def definition_lines(definitions: Sequence[tuple[str, str]], columns: int) -> list[str]:

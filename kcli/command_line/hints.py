@@ -44,6 +44,7 @@ OPTION_HINTS: Mapping[str, Mapping[str, str]] = {
     "producer-perf-test": {
         **_NUM_RECORDS,
         **dict.fromkeys(("-s", "--size"), "For the size of a record: --record-size BYTES"),
+        "--threads": "For several producers: --producers N",
         **dict.fromkeys(("--rate", "--rps"), "To limit the records per second: --throughput N"),
         **dict.fromkeys(("-z", "--compression"), "To compress: --command-property compression.type=lz4"),
     },

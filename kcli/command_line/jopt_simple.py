@@ -177,7 +177,7 @@ class KafkaCommand(click.Command):
 
     actions        flags of which exactly one must be given; the body gets its name as `action`
     options_by_action
-                   for the help: the options of each action, without those that all actions take
+                   the options of each action, without those that all take: for its help, and to find a default action
     joint          the text before the last action, where Kafka's tool lists them
     check          checks the usage rules before values are converted; raises Usage
     envelope       the prefix of failures in Kafka's tool; such failures are printed on standard output
@@ -262,6 +262,8 @@ class KafkaCommand(click.Command):
             if failure.command:
                 suggestions.remember_cluster(given.values)
             has_kafkas_syntax = self.purpose and args and args[0][:2] == "--" and ctx.info_name == self.name
+            if isinstance(failure, UnknownWord) and not failure.advice:
+                failure.advice = _example_advice(ctx)
             shown = failure.for_reader(ctx) if isinstance(failure, UnknownWord) and not has_kafkas_syntax else failure
             self._complete_failure(ctx, shown, (given.values("output") or ["text"])[-1])
             raise shown from failure.__cause__
@@ -473,12 +475,13 @@ class KafkaCommand(click.Command):
                 raise Usage(f"ambiguous option: {spelled} could match {names}")
         name = spelled.lstrip("-")
         known = [name for name in by_spelling if name.startswith("--")]
+        suggested = [option for option in known if option != "--help-all" or name.startswith("h")]  # not for --all
         current = old_names.current_option(name, known)
         advice = short_forms.explain_missing_option(click.get_current_context(), spelled, known)
         advice = advice or (current and f"--{name} is {current} now.")
         raise UnknownWord(
             f"{name} is not a recognized option",
-            advice or spelling.did_you_mean(name, known) or old_names.REMOVED.get(name),
+            advice or spelling.did_you_mean(name, suggested) or old_names.REMOVED.get(name),
             f"option {spelled}",
         )
 
@@ -653,6 +656,22 @@ def _help_all_option() -> click.Option:
 
     help_text = "Describe all options and exit."
     return click.Option(["--help-all"], is_flag=True, is_eager=True, expose_value=False, callback=show, help=help_text)
+
+
+def _example_advice(ctx: click.Context) -> str | None:
+    """The first example of the action or sub-command that was typed as a plain word; None for other lines."""
+    from kcli.command_line import help_page
+
+    action = ctx.meta.get(ACTION)
+    if action in help_page.actions(ctx):
+        examples = help_page.action_page(ctx, action).examples
+        path = f"{ctx.command_path} {action}"
+    elif " " in str(ctx.info_name):  # see ToolWithSubcommands.make_context
+        examples = help_page.help_page(ctx).examples
+        path = ctx.command_path
+    else:
+        return None
+    return f"For example: {examples[0].command}\nTry '{path} --help'." if examples else None
 
 
 def _help_text(ctx: click.Context, *, complete: bool) -> str:

@@ -40,7 +40,9 @@ def similar_names(name: str, existing: Iterable[str]) -> list[str]:
 
 
 def related(name: str, descriptions: Mapping[str, str]) -> str | None:
-    """The first of the described names that shares the most words with `name`. Its own words count twice."""
+    """The described name that is a part of `name`, or else shares the most words with it; its own words count twice."""
+    if parts := [part for part in name.split("-") if part in descriptions]:
+        return parts[-1]
     stems = _stems(name)
     scores = {
         candidate: 2 * len(stems & _stems(candidate)) + len(stems & _stems(description))

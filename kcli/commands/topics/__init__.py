@@ -54,6 +54,7 @@ EXAMPLES = """
     kcli topics create orders --partitions 3 --config retention.ms=7d
     kcli topics create audit --replication-factor 3 --if-not-exists
     kcli topics alter orders --partitions 6 --dry-run
+    kcli topics delete orders --dry-run
     kcli topics delete 'test-.*' --yes
     kcli topics undo
 """

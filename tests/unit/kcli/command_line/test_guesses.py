@@ -134,6 +134,8 @@ def test_a_line_that_had_a_meaning_keeps_it(line, values):
             "reassign execute a.json --wait",
             "Wait with kcli reassign verify PLAN --wait, or do both with kcli reassign apply PLAN.",
         ),
+        ("consumer-lag", "See kcli lag --help: Show consumer lag."),
+        ("leader election preferred", "Did you mean 'kcli leader-election preferred'?"),
         ("disk-usage", "See kcli log-dirs --help: Show log directories and their disk usage."),
         ("kafka-topics.sh --create --topic orders --rf 3", "Try 'kcli topics --help'."),
     ],
@@ -141,6 +143,14 @@ def test_a_line_that_had_a_meaning_keeps_it(line, values):
 def test_another_guess_is_rejected_with_the_right_line(guess, advice):
     parsed = parse(guess)
     assert (parsed.command, parsed.err.splitlines()[-1]) == (None, advice)
+
+
+@pytest.mark.parametrize(
+    ("guess", "example"),
+    [("reassign list -w", "kcli reassign list --watch"), ("reassign stop --all", "kcli reassign stop")],
+)
+def test_an_unknown_option_of_an_action_without_a_hint_gets_an_example(guess, example):
+    assert parse(guess).err.splitlines()[1] == f"For example: {example}"
 
 
 def test_guesses_are_free_spellings_that_stand_for_existing_ones():
