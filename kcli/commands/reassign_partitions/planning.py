@@ -38,6 +38,7 @@ from kcli.reassignments.rates import WINDOW_MS, current_write_rates
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
 from kcli.text.units import count_of
+from kcli.waits import Wait
 
 MAX_ADDED_BROKERS = 1000
 WITHOUT_SNAPSHOT = "run this against the cluster, without --snapshot, to see the command."
@@ -242,7 +243,8 @@ def read_snapshot(path: str) -> PlanInput:
 def read_cluster(admin: Admin | None, plan_options: PlanOptions, *, allows_moves: bool = False) -> PlanInput:
     """The cluster or the snapshot that the options name, with their limit for disks."""
     if admin is None:
-        source = read_snapshot(str(plan_options.snapshot))
+        with Wait("the snapshot to be read"):
+            source = read_snapshot(str(plan_options.snapshot))
     else:
         source = query_cluster(admin, plan_options.window_ms, allows_moves=allows_moves)
     layout = source.cluster.layout.with_policy(max_disk=plan_options.apply_options.max_disk)
@@ -258,12 +260,15 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
         if not planner.only_reorders:
             replica_placement.check_rules(layout, rules_file.rules)
         layout = replica_placement.with_rules(layout, rules_file.rules)
-    moves = planner.make_moves(layout)
+    with ProgressLine() as progress:
+        progress.show("Planning")
+        moves = planner.make_moves(layout)
     leaderless = current.leaderless & moves.keys() if planner.skip_leaderless else frozenset()
     rejected, rejections = obstacles.rejected_moves(layout, moves)
     failures = (*render_runs.skipped(sorted(leaderless)), *rejections)
     moves = {key: replicas for key, replicas in moves.items() if key not in leaderless and key not in rejected}
-    order = order_moves(layout, moves)
+    with Wait("a safe order of the moves"):
+        order = order_moves(layout, moves)
     order.check(layout.policy.max_disk)
 
     throttle = plan_options.apply_options.fixed_rate or None
@@ -279,7 +284,8 @@ def show_and_execute(admin: Admin | None, planner: Planner, plan_options: PlanOp
     is_limit_given = plan_options.apply_options.disk_limit is not None
     disk_warnings = disk_limit_warnings(planned_layout, effects.brokers, is_limit_given=is_limit_given)
     effects = effects._replace(warnings=(*effects.warnings, *copy_warnings(layout, moves), *disk_warnings))
-    comparison = compare(layout, planned_layout)
+    with Wait("the preview"):
+        comparison = compare(layout, planned_layout)
     notes = [
         *obstacles.added_brokers(current.layout, layout),
         *_origin_of_rules(plan_options.rules_file),
