@@ -22,6 +22,7 @@
 ##   sim-mutants     check that the simulator catches the planted bugs (MUTANT=...)
 ##   guard-mutants   check that the tests catch the loss of each safety check (MUTANT=...)
 ##   moves           run reassignments on a model of a cluster (SEEDS=1000, SEED=...)
+##   kafka-releases  run throttled reassignments on Apache Kafka 2.8, 3.9 and 4.4 (RELEASE=...)
 ##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
 ##   compiled-tests  run the tests of the compiled modules, and chaos, on the compiled build (SECONDS=60)
 ##   conformance     test against Apache Kafka and other clients
@@ -34,7 +35,7 @@
 ##   bench-page      do the same, and update docs/performance.md and the README
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves guard-mutants chaos compiled compiled-tests conformance browser hosts containers bench bench-page cluster rewrite docs pictures
+.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves kafka-releases guard-mutants chaos compiled compiled-tests conformance browser hosts containers bench bench-page cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -116,6 +117,7 @@ pytest: $(READY)       ; $(BIN)/pytest $(IN_PARALLEL) $(PYTEST_OPTIONS)
 sim: $(READY)          ; $(BIN)/python -m tests.sim --seeds $(or $(SEEDS),1000) $(if $(WORLD),--world $(WORLD)) $(if $(SEED),--seed $(SEED) --trace)
 sim-mutants: $(READY)  ; $(BIN)/python -m tests.sim.mutants $(MUTANT)
 moves: $(READY)        ; $(BIN)/python -m tests.moves --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
+kafka-releases: $(READY) ; $(BIN)/python -m tests.conformance.releases $(RELEASE)
 guard-mutants: $(READY) ; $(BIN)/python -m tests.guards $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance
