@@ -14,8 +14,8 @@ from kcli.client.model import ZERO_ID
 class Recorder(Generic[Key, Value]):
     """Records nothing if the resources have no journal, or the change no `action`.
 
-    A command that repeats an unfinished one takes over its former values, and replaces its entry when it is done. So
-    one undo reverts both.
+    A command that repeats an unfinished one takes over its former values and its details, and replaces its entry when
+    it is done. So one undo reverts both.
     """
 
     def __init__(
@@ -27,7 +27,7 @@ class Recorder(Generic[Key, Value]):
         self._undoes = undoes
         self._former: Mapping[Key, Value] = {}
         self._new: Mapping[Key, Value] = {}
-        self._repeated: str | None = None
+        self._repeated: ChangeEntry | None = None
         # This is set if the reads show nothing to record. The response may still tell of a change.
         self._add_entry: Callable[..., str | None] | None = None
         self.entry: str | None = None
@@ -50,7 +50,8 @@ class Recorder(Generic[Key, Value]):
         if unfinished := journal.last_unfinished(cluster_id):
             self._take_over(unfinished)
         ids = {"topic_ids": self._topic_ids} if self._topic_ids else {}
-        add_entry = partial(journal.add, cluster_id, self._action, **ids, undoes=self._undoes)
+        details = self._repeated.details if self._repeated else {}
+        add_entry = partial(journal.add, cluster_id, self._action, **details, **ids, undoes=self._undoes)
         if (fields := resources.to_entry(self._former, new)) is None:
             self._add_entry = add_entry
         else:
@@ -69,7 +70,7 @@ class Recorder(Generic[Key, Value]):
         if new and new.items() <= self._new.items():
             made = [key for key in new if key in self._former and self._is_made(key)]
             self._former = {**self._former, **{key: former[key] for key in made if key in former}}
-            self._repeated = unfinished.id
+            self._repeated = unfinished
 
     def _is_made(self, key: Key) -> bool:
         return self._resources.matches(key, self._former[key], self._new[key])
@@ -90,5 +91,5 @@ class Recorder(Generic[Key, Value]):
             journal.complete(self.entry, **fields, outcome=outcome)
         elif self._add_entry is not None:
             self.entry = self._add_entry(**fields, outcome=outcome)
-        if outcome == DONE:
-            journal.forget(self._repeated)
+        if outcome == DONE and self._repeated is not None:
+            journal.forget(self._repeated.id)

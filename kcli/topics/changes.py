@@ -7,6 +7,7 @@ from kcli.changes.effects.deletion import DeletionPreview, preview_deletion
 from kcli.changes.execution import Change, NoEntry, NoPrompt, carry_out
 from kcli.changes.journal import Document, journal_of_changes
 from kcli.changes.optional_reads import Unknown, if_allowed
+from kcli.changes.outcomes import REJECTED, UNKNOWN, is_rejection
 from kcli.changes.resources import ClusterResources, Errors, Resources, Value
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, ConfigResource, CreatedTopic, NewTopic, Topic
@@ -199,12 +200,23 @@ class StreamsTopics:
         self.preview.require_still_empty(self._admin)
 
     def delete(self, names: Collection[str], main_change: Resources[Any, Any]) -> dict[str, Refused]:
-        """Delete topics, and return the errors. They get an entry of their own only if the main change has none."""
+        """Delete topics, and return the errors. They get an entry of their own only if the main change has none.
+
+        Until they are deleted, the main change is unfinished, so that a repeated command continues its entry.
+        """
+        ids = {topic.name: topic.id for topic in self._existing if topic.name in names}
+        journal = main_change.journal
+        if not ids or journal is None or main_change.entry is None:
+            return self._delete(names, "delete")
+        entry = journal.read(main_change.entry)
+        journal.complete(entry.id, deleted_topics=entry.details.get("deleted_topics", {}) | ids, outcome=UNKNOWN)
+        errors = self._delete(names, NoEntry.PART_OF_ANOTHER)
+        if entry.outcome != UNKNOWN and all(map(is_rejection, errors.values())):
+            journal.complete(entry.id, outcome=REJECTED if errors else entry.outcome)
+        return errors
+
+    def _delete(self, names: Collection[str], action: str | NoEntry) -> dict[str, Refused]:
         topics = [topic for topic in self._existing if topic.name in names]
-        action: str | NoEntry = "delete"
-        if topics and main_change.journal is not None and main_change.entry is not None:
-            main_change.journal.complete(main_change.entry, deleted_topics={topic.name: topic.id for topic in topics})
-            action = NoEntry.PART_OF_ANOTHER
         errors = dict(carry_out(TopicDeletion(self._admin, topics).plan(action), NoPrompt.CONFIRMED))
         # Only the broker can say why the others could not be described.
         if others := [name for name in names if name not in errors]:

@@ -67,15 +67,10 @@ class Judge:
         has_result = all(observed.facts.get(key) == self._clean.facts.get(key) for key in self._planned)
         if not outcomes and changed_keys(self._start, observed.facts) & self._planned:
             yield "the history lacks a change that was made"
-        if outcomes == ["done"] and not has_result and not self._has_later_step(observed):
+        if outcomes == ["done"] and not has_result:
             yield "the history calls a change done that was not made"
         if observed.result.code == 0 and outcomes != [entry.get("outcome", "done") for entry in self._clean.history]:
             yield f"exit code 0, but the history has {outcomes}"
-
-    def _has_later_step(self, observed):
-        """The internal topics of a streams group are deleted after its entry is done, and are not part of it."""
-        missing = changed_keys(observed.facts, self._clean.facts)
-        return all(any(str(part).endswith("-changelog") for part in key) for key in missing)
 
     def _check_recovery(self, observed):
         if observed.repeated and observed.repeated[1] != self._clean.facts:

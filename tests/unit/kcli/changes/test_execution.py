@@ -131,6 +131,16 @@ def test_a_repeated_command_takes_over_the_former_values_of_an_unfinished_one(se
     assert session.world.committed["app"]["t", 0].offset == 80
 
 
+def test_one_undo_reverts_a_streams_reset_that_was_repeated_for_its_topics(session):
+    reset = "streams-application-reset --application-id app --input-topics t"
+    session.script("topic app-totals-changelog 1:1:1")
+    session.world.refusals["delete_topics"] = ErrorCode.POLICY_VIOLATION
+    assert [session.kcli(reset)[2], session.kcli(reset)[2]] == [1, 0]
+    assert session.history() == [("reset-offsets", "done", False)]
+    assert "the internal topic app-totals-changelog" in session.kcli("undo")[1]
+    assert session.world.committed["app"]["t", 0].offset == 80
+
+
 def test_an_undo_can_be_repeated_until_it_is_done(session):
     session.kcli(SET_RETENTION)
     session.world.refusals["incremental_alter_configs"] = ErrorCode.NETWORK_EXCEPTION
