@@ -141,7 +141,9 @@ class Maintenance:
 
     def _check_request(self, name, arguments, is_done):
         command = self._running[-1]
-        if is_done and name == "alter_partition_reassignments" and command[0] != "stop":
+        # Kafka has no conditional reassignment: an order planned from stale replicas may bring one of them back.
+        may_copy_unawares = command[0] == "demote" and self.cluster.stale_metadata
+        if is_done and name == "alter_partition_reassignments" and command[0] != "stop" and not may_copy_unawares:
             for key in arguments[0].keys() & self.cluster.moving.keys():
                 self._check_throttle(self.cluster.moving[key])
         elif not is_done and name == "alter_partition_reassignments":
