@@ -10,6 +10,8 @@ REPORTED = "Somebody else"
 # What a command could not read, it may leave out of its plan or of the journal. It must say that, too.
 # A drain also works for a user who may not cordon the broker.
 LEFT_OUT = re.compile("Stays: |cannot be undone|is not cordoned")
+# A planner avoids a broker whose log directories it could not read, so it makes another plan.
+OTHER_PLAN = "does not report its disk space"
 IDENTIFYING = ("Metadata", "DescribeCluster", "GET /v1/metadata/id")
 
 
@@ -31,6 +33,8 @@ class Judge:
             yield "a traceback"
         if observed.result.code > 0 and not observed.result.output.strip():
             yield "a failure without a message"
+        if case.interference in (ERROR, TIMEOUT) and OTHER_PLAN in observed.result.output:
+            return
         if case.interference in (ERROR, TIMEOUT) and LEFT_OUT.search(observed.result.output):
             yield from self._check_scope(observed)
             return

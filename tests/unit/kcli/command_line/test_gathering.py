@@ -12,9 +12,11 @@ import pytest
 from kcli import cli
 from kcli.command_line import options
 from kcli.command_line.gathering import GATHERED
+from kcli.manifests.initial_manifest import InitialManifest
 
 # What the decorators for a connection take from the command line, and what they pass to the body instead.
 CONNECTION_OPTIONS = {"bootstrap_server", "bootstrap_controller", "command_config", "command_property", "old_config"}
+LAZILY_IMPORTED = {"InitialManifest": InitialManifest}
 PASSED_BY_DECORATORS = {"admin", "connection", "controllers", "apply_options"}
 
 
@@ -81,7 +83,7 @@ def mismatches(command):
     unused = set(declared) - named_parameters(command.callback) - CONNECTION_OPTIONS - {"call_timeout_ms"}
     lines = []
     for class_ in classes.values():
-        for field, annotation in typing.get_type_hints(class_).items():
+        for field, annotation in typing.get_type_hints(class_, localns=LAZILY_IMPORTED).items():
             unused.discard(field)
             if field in declared and not has_type(declared[field], annotation):
                 lines.append(f"{class_.__name__}.{field} has another type than its option")
