@@ -17,11 +17,15 @@ from tests.support.broker import Broker
 from tests.support.calls import Calls
 from tests.support.forks import ForkServer
 from tests.support.nodes import Node
-from tests.support.thorough import tries
+from tests.support.thorough import TEST_SEED, tries
 
 # On a busy machine the first example alone may take seconds.
 settings.register_profile(
-    "kcli", max_examples=tries(20, thorough=100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "kcli",
+    max_examples=tries(20, thorough=100),
+    derandomize=not TEST_SEED,
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("kcli")
 

@@ -17,7 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         command:
-          - make thorough
+          - make thorough TEST_SEED=${{ github.run_number }}
           - make sim SEEDS=2000
           - make sim-mutants
           - make guard-mutants

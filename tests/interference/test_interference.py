@@ -8,7 +8,7 @@ import pytest
 
 from kcli.command_line.conventions import CHANGES
 from tests.interference.scenarios import SCENARIOS, WITHOUT_SCENARIO
-from tests.support.thorough import IS_THOROUGH, seed_of_commit
+from tests.support.thorough import IS_THOROUGH, TEST_SEED
 
 
 def test_every_command_that_changes_a_cluster_has_a_scenario():
@@ -18,9 +18,7 @@ def test_every_command_that_changes_a_cluster_has_a_scenario():
 @pytest.mark.timeout(7200 if IS_THOROUGH else 600)
 def test_commands_keep_their_rules_whatever_happens_at_a_request():
     """It runs in a process of its own, which replaces the clock and forks for every run."""
-    sample = (
-        [] if IS_THOROUGH else ["--scenarios", "10", "--sample", "10", "--seed", str(seed_of_commit()), "--jobs", "1"]
-    )
+    sample = [] if IS_THOROUGH else ["--scenarios", "10", "--sample", "10", "--seed", str(TEST_SEED), "--jobs", "1"]
     command = [sys.executable, "-m", "tests.interference", *sample]
     result = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False)
     assert result.returncode == 0, f"{' '.join(command)}\n{result.stdout}{result.stderr}"

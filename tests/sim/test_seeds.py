@@ -1,10 +1,10 @@
-"""Every world with the seeds that are known to catch bugs, and with a seed that changes from commit to commit."""
+"""Every world with the seeds that are known to catch bugs, and with TEST_SEED."""
 
 import pytest
 
 from tests.sim.planted import MUTANTS
 from tests.sim.worlds import KINDS, play
-from tests.support.thorough import seed_of_commit
+from tests.support.thorough import TEST_SEED
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -24,5 +24,5 @@ def test_a_seed_that_catches_a_planted_bug_finds_none(kind: str, seed: int) -> N
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_the_seed_of_this_commit_finds_no_bug(kind: str) -> None:
-    play_and_name(kind, seed_of_commit())
+def test_each_world_keeps_its_invariants_with_the_seed_of_the_test_run(kind: str) -> None:
+    play_and_name(kind, TEST_SEED)
