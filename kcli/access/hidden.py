@@ -18,8 +18,8 @@ _UNUSED_TRANSACTIONAL_ID = "kcli-permission-check"
 
 def has_hidden_topics(admin: Admin, directories: Iterable[LogDirectory], visible_topics: Collection[str]) -> bool:
     """Whether log directories, which brokers describe in full, have a topic that this user may not describe."""
-    stored_topics = {replica.topic for directory in directories for replica in directory.replicas}
-    return is_any_topic_hidden(admin, stored_topics.difference(visible_topics))  # others are new, or deleted
+    unlisted = {replica.topic for directory in directories for replica in directory.replicas}.difference(visible_topics)
+    return bool(unlisted) and is_any_topic_hidden(admin, unlisted)  # an unlisted topic may also be new, or deleted
 
 
 def is_any_topic_hidden(admin: Admin, names: Collection[str]) -> bool:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Set
 
+from kcli.access.hidden import has_hidden_topics
 from kcli.brokers.offered import require_replicas
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client.admin import Admin
@@ -40,7 +41,9 @@ def query_layout(admin: Admin, *, window_ms: int | None = WINDOW_MS) -> ClusterL
         unregistered=unregistered_brokers(admin, release, layout.dead_brokers),
     )
     leaderless = frozenset(key for key, leader in leaders.items() if leader is None)
-    return ClusterLayout(cluster.id, layout, leaderless, {topic.name: topic.id for topic in topics})
+    topic_ids = {topic.name: topic.id for topic in topics}
+    directories = [directory for broker_directories in log_dirs.values() for directory in broker_directories or ()]
+    return ClusterLayout(cluster.id, layout, leaderless, topic_ids, has_hidden_topics(admin, directories, topic_ids))
 
 
 def query_release(admin: Admin) -> Release:

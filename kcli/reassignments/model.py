@@ -145,6 +145,7 @@ class ClusterLayout(NamedTuple):
     layout: ReplicaLayout
     leaderless: frozenset[TopicPartition]
     topic_ids: Mapping[str, str] = {}
+    has_hidden_topics: bool = False  # whether the layout lacks topics that this user may not describe
 
 
 class PlacementRule(NamedTuple):

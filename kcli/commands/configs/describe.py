@@ -60,7 +60,7 @@ def _describe_settings(
         data.append(render.settings_data(kind, name, settings))
     if options.shows_terminal_view():
         text = views.configs(kind, configs_by_name, every=every, is_named=bool(entities.names))
-        text = text or ("" if errors else "No configs are set.\n")
+        text = text or ("" if errors else "No config overrides are visible to this user.\n")
     return Report(text, {"configs": data}, unknown.unread_configs(errors))
 
 

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import click
 
+from kcli.access.hidden import HIDDEN_TOPICS
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
@@ -204,6 +205,8 @@ def query_cluster(admin: Admin, window_ms: int | None, *, allows_moves: bool = F
     with ProgressLine() as progress:
         progress.show("Measuring the sizes and produce rates of all partitions")
         cluster = query_layout(admin, window_ms=window_ms or WINDOW_MS)
+    if cluster.has_hidden_topics:
+        print_message(f"Warning: these results are incomplete. {HIDDEN_TOPICS}.")
     if allows_moves:
         moving |= _moving_partitions(admin)
     layout = policy.with_maintenance(cluster.layout._replace(moving=moving), cluster.cluster_id)
