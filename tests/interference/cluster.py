@@ -12,6 +12,7 @@ from typing import NamedTuple
 from kcli import cli
 from kcli_protocol.messages import describe_share_group_offsets, list_groups, offset_fetch
 from kcli_server.model.settings.definition import ResourceType
+from kcli_server.node import Node
 from tests.sim.doors import BIRTH_MS
 from tests.sim.monitor import get
 from tests.sim.nodes import CONTROLLER_PORT, PORT, SimNodes
@@ -52,12 +53,15 @@ class Layout(NamedTuple):
 class Cluster(SimNodes):
     """`ports` has the port of this machine that each broker advertises."""
 
+    node_class = Node
+
     def __init__(self, cluster_id, layout, ports, folder):
         self.id = cluster_id
         self.layout = layout
         self._ports = ports
         self._folder = folder
-        super().__init__(Random(cluster_id), combined=1, brokers=layout.brokers - 1 + layout.observers)
+        other_nodes = layout.brokers - 1 + layout.observers
+        super().__init__(Random(cluster_id), combined=1, brokers=other_nodes, make=self.node_class)
         for node in self.nodes:
             node.clock.skew_ms = time.time_ns() // 1_000_000 - BIRTH_MS
 

@@ -163,7 +163,7 @@ class Stage:
 
     def observe(self, case):
         """Run a case in a fork."""
-        return self._in_fork(self._home, lambda home: self._observe(case, home))
+        return in_fork(self._home, lambda home: self._observe(case, home))
 
     def _observe(self, case, home):
         site, line = self.site, self._expand(self.scenario.line)
@@ -186,7 +186,7 @@ class Stage:
         if case.is_typed or (observed.facts == self.start and not history):
             return observed
         if history and not self.scenario.before:
-            observed = observed._replace(undone=self._in_fork(home, lambda copy: self._run("undo --yes", copy)))
+            observed = observed._replace(undone=in_fork(home, lambda copy: self._run("undo --yes", copy)))
         if self.scenario.is_repeatable and observed.before is None and result.code != 0:
             observed = observed._replace(repeated=self._run(line, home))
             if observed.undone:
@@ -198,27 +198,28 @@ class Stage:
         self._settled_facts()
         return result, self.facts()
 
-    def _in_fork(self, home, work):
-        """The result of `work`, which gets a copy of the user's files."""
-        reader, writer = os.pipe()
-        copy = home.with_name(f"{home.name}-copy")
-        shutil.copytree(home, copy)
-        if (pid := os.fork()) == 0:
-            try:
-                CLOCK.detach()
-                outcome = work(copy), None
-            except BaseException:
-                outcome = None, traceback.format_exc()
-            with os.fdopen(writer, "wb") as file:
-                pickle.dump(outcome, file)
-            os._exit(0)
-        os.close(writer)
-        with os.fdopen(reader, "rb") as file:
-            result, error = pickle.load(file)
-        os.waitpid(pid, 0)
-        shutil.rmtree(copy)
-        assert error is None, error
-        return result
+
+def in_fork(home, work):
+    """The result of `work`, which gets a copy of the user's files."""
+    reader, writer = os.pipe()
+    copy = home.with_name(f"{home.name}-copy")
+    shutil.copytree(home, copy)
+    if (pid := os.fork()) == 0:
+        try:
+            CLOCK.detach()
+            outcome = work(copy), None
+        except BaseException:
+            outcome = None, traceback.format_exc()
+        with os.fdopen(writer, "wb") as file:
+            pickle.dump(outcome, file)
+        os._exit(0)
+    os.close(writer)
+    with os.fdopen(reader, "rb") as file:
+        result, error = pickle.load(file)
+    os.waitpid(pid, 0)
+    shutil.rmtree(copy)
+    assert error is None, error
+    return result
 
 
 def _journal_files(home):

@@ -112,7 +112,7 @@ FILES = {
 }
 
 
-async def _start_streams_group(cluster):
+async def start_streams_group(cluster):
     """The group `app` consumes orders, has an internal topic, and has no members any more."""
     topology = Topology(0, [Subtopology("0", ["orders"], state_changelog_topics=[TopicInfo("app-totals-changelog")])])
     tasks = {"active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
@@ -186,7 +186,7 @@ def _of_any_group(subcommand, arguments):
 def _streams_scenario(command, line):
     given = (*ORDERS, reset("consumer-groups", "app", 1))
     other = Colleague("OffsetFetch", reset("consumer-groups", "app", 3))
-    return Scenario(command, line, other, given, _start_streams_group)
+    return Scenario(command, line, other, given, start_streams_group)
 
 
 def _reassignment(subcommand, arguments, other=OTHER_MOVE, given=SPREAD, before=()):

@@ -53,9 +53,9 @@ class Observer:
 
 
 class Site:
-    """`cluster` is the one of the two `clusters` that has the addresses now."""
+    """`cluster` is the one of the `clusters` that has the addresses now."""
 
-    def __init__(self, layout, folder):
+    def __init__(self, layout, folder, cluster_class=Cluster, cluster_ids=CLUSTER_IDS):
         self.folder = folder
         self.loop = SimLoop()
         self._listeners = {
@@ -63,8 +63,11 @@ class Site:
             for target in [*((node, CLIENT_PORT) for node in range(layout.brokers)), (0, REGISTRY_PORT)]
         }
         *ports, self.registry_port = (listener.getsockname()[1] for listener in self._listeners)
-        self.address = f"127.0.0.1:{ports[0]}"
-        self.clusters = [self.wait(_start(cluster_id, layout, ports, folder)) for cluster_id in CLUSTER_IDS]
+        self.addresses = [f"127.0.0.1:{port}" for port in ports]
+        self.address = self.addresses[0]
+        self.clusters = [
+            self.wait(_start(cluster_class, cluster_id, layout, ports, folder)) for cluster_id in cluster_ids
+        ]
         self.cluster = self.clusters[0]
         self._running = []
 
@@ -87,7 +90,7 @@ class Site:
         os.kill(self._running[-1].pid, signal.SIGKILL)
 
     def run(self, line, home, observer=None, *, is_typed=False):
-        """Run a kcli command, which may end with `< FILE`. Another one that is running stands still meanwhile."""
+        """Run a kcli command, which may end with `< FILE` or `> FILE`. Another running command is paused meanwhile."""
         interrupted = self._running[-1] if self._running else None
         if interrupted:
             os.kill(interrupted.pid, signal.SIGSTOP)
@@ -209,8 +212,8 @@ class _Command:
         return await connection.upstream.exchange(request)
 
 
-async def _start(cluster_id, layout, ports, folder):
-    cluster = Cluster(cluster_id, layout, ports, folder / cluster_id)
+async def _start(cluster_class, cluster_id, layout, ports, folder):
+    cluster = cluster_class(cluster_id, layout, ports, folder / cluster_id)
     await cluster.up()
     return cluster
 
@@ -232,11 +235,13 @@ def _become_command(site, line, home, output):
     try:
         os.chdir(site.folder)
         words, _, input_file = line.partition(" < ")
+        words, _, output_file = words.partition(" > ")
         if os.isatty(output):
             os.setsid()
             fcntl.ioctl(output, termios.TIOCSCTTY, 0)
         source = output if os.isatty(output) and not input_file else os.open(input_file or os.devnull, os.O_RDONLY)
-        for descriptor, target in ((source, 0), (output, 1), (output, 2)):
+        results = os.open(output_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC) if output_file else output
+        for descriptor, target in ((source, 0), (results, 1), (output, 2)):
             os.dup2(descriptor, target)
         os.closerange(3, 256)
         sys.stdin, sys.stdout, sys.stderr = (

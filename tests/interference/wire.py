@@ -24,8 +24,8 @@ class KafkaRequest:
         self._header, body_at = frames.decode_request_header(data, frames.SIZE_BYTES)
         key, version = self._header.api_key, self._header.version
         self.name = NAMES[key]
-        self._message = api.decode_request(key, version, data, body_at)
-        self.is_change = not request_kinds.only_reads(self.name, self._message)
+        self.message = api.decode_request(key, version, data, body_at)
+        self.is_change = not request_kinds.only_reads(self.name, self.message)
         self.is_handshake = self.name.startswith("Sasl") or (self.name == "ApiVersions" and is_first)
 
     @staticmethod
@@ -36,16 +36,16 @@ class KafkaRequest:
 
     def asks_about(self, topic):
         """For a request that lists topics, or else means all. None stands for any topic."""
-        names = [row.name for row in self._message.topics]
+        names = [row.name for row in self.message.topics]
         return topic is None or not names or topic in names
 
     def error(self, *, is_timeout):
         """None if the response has no place for an error; the connection is closed instead."""
-        if self.name == "DescribeTopicPartitions" and not self._message.topics:
+        if self.name == "DescribeTopicPartitions" and not self.message.topics:
             return None
         key, version = self._header.api_key, self._header.version
         code = ErrorCode.REQUEST_TIMED_OUT if is_timeout else ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        body = api.encode_response(key, version, error_response(key, version, self._message, code))
+        body = api.encode_response(key, version, error_response(key, version, self.message, code))
         return frames.response_frame(self._header.correlation_id, api.header_versions(key, version)[1], body)
 
 

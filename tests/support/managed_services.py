@@ -10,9 +10,10 @@ only a part of a list of APIs, the rest has the versions of the Kafka release of
 import socket
 import socketserver
 import threading
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, fields, is_dataclass, replace
+from functools import partial
 from typing import Any, Self
 
 from kcli_protocol import api, frames
@@ -156,13 +157,8 @@ class Imitation:
             response = error_response(key, version, request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
         elif name in self.service.broker_configs and _is_about_brokers(request):
             response = error_response(key, version, request, self.service.broker_configs[name])
-        elif name in ACL_APIS and (numbers := self._numbers_for(frame)):
-            stored = _with_principals(request, {**numbers, ALL_BY_NAME: None})
-            broker.sendall(_sized(frame[:body_at] + api.encode_request(key, version, stored)))
-            served = _read_frame(broker)
-            _, body_at = frames.decode_response_header(served, header_version)
-            names = {number: principal for principal, number in numbers.items()}
-            response = _with_principals(api.decode_response(key, version, served, body_at), names)
+        elif name in ACL_APIS:
+            return answer_about_acls(self.service, frame, partial(_exchange, broker))
         else:
             broker.sendall(_sized(frame))
             if name == "Produce" and request.acks == 0:
@@ -173,14 +169,6 @@ class Imitation:
             _, body_at = frames.decode_response_header(served, header_version)
             response = _EDITS[name](self, api.decode_response(key, version, served, body_at))
         return frames.response_frame(header.correlation_id, header_version, api.encode_response(key, version, response))
-
-    def _numbers_for(self, frame: bytes) -> dict[str, str]:
-        """The numbers of the principals that a request about ACLs specifies by name."""
-        return {
-            principal: number
-            for principal, number in self.service.account_numbers.items()
-            if principal.encode() in frame or ALL_BY_NAME.encode() in frame
-        }
 
     def _api_versions(self, response: Any) -> Any:
         if self.service.apis is None:
@@ -264,6 +252,31 @@ class _Proxy(socketserver.ThreadingTCPServer):
 
 def _is_about_brokers(request: Any) -> bool:
     return any(resource.resource_type == BROKER_RESOURCE for resource in request.resources)
+
+
+def answer_about_acls(service: Service, frame: bytes, exchange: Callable[[bytes], bytes]) -> bytes:
+    """The service's response to a request about ACLs. `exchange` asks a broker; its frames begin with their size."""
+    header, body_at = frames.decode_request_header(frame)
+    key, version = header.api_key, header.version
+    numbers = {
+        principal: number
+        for principal, number in service.account_numbers.items()
+        if principal.encode() in frame or ALL_BY_NAME.encode() in frame
+    }
+    if not numbers:
+        return exchange(_sized(frame))
+    stored = _with_principals(api.decode_request(key, version, frame, body_at), {**numbers, ALL_BY_NAME: None})
+    served = exchange(_sized(frame[:body_at] + api.encode_request(key, version, stored)))[frames.SIZE_BYTES :]
+    header_version = api.header_versions(key, version)[1]
+    _, body_at = frames.decode_response_header(served, header_version)
+    names = {number: principal for principal, number in numbers.items()}
+    response = _with_principals(api.decode_response(key, version, served, body_at), names)
+    return frames.response_frame(header.correlation_id, header_version, api.encode_response(key, version, response))
+
+
+def _exchange(broker: socket.socket, frame: bytes) -> bytes:
+    broker.sendall(frame)
+    return _sized(_read_frame(broker))
 
 
 def _with_principals(message: Any, spellings: Mapping[str, str | None]) -> Any:

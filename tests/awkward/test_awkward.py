@@ -1,0 +1,48 @@
+"""`make test` plays a fixed sample of the awkward cluster; `make thorough` plays all of it."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from kcli import cli
+from kcli.command_line.conventions import CHANGES
+from tests.awkward import lines
+from tests.interference.scenarios import WITHOUT_SCENARIO
+from tests.support.parsing import parse
+from tests.support.reference import command_contexts
+from tests.support.thorough import IS_THOROUGH
+
+WITHOUT_LINE = {
+    # These work on files, processes and machines.
+    *("completion", "context", "dump-log", "hosts", "jmx", "log", "metadata-shell", "server-start", "server-stop"),
+    *("storage", "tools"),
+    # What these print depends on the time that they run for.
+    *("perf", "producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency"),
+    *("verifiable-producer", "verifiable-consumer", "verifiable-share-consumer", "console-share-consumer"),
+}
+
+
+def commands_of(chosen):
+    names = {}
+    for name, context in command_contexts():
+        names.setdefault(context.command, set()).add(name)
+    return {name for line in chosen for name in names[parse(line.text.partition(" < ")[0]).command]}
+
+
+def test_every_command_that_changes_a_cluster_has_a_line():
+    assert CHANGES - WITHOUT_SCENARIO - commands_of(lines.CHANGES) == set()
+
+
+def test_every_tool_that_reads_a_cluster_has_a_line():
+    tools = {name.split()[0] for name in commands_of(lines.VIEWS + lines.CHANGES)}
+    assert cli.COMMANDS.keys() - cli.ALIASES.keys() - tools == WITHOUT_LINE
+
+
+@pytest.mark.timeout(3600 if IS_THOROUGH else 600)
+def test_commands_say_only_what_is_true_whatever_permission_is_missing():
+    """It runs in a process of its own, which replaces the clock and forks for every run."""
+    command = [sys.executable, "-m", "tests.awkward", *([] if IS_THOROUGH else ["--sample", "--jobs", "1"])]
+    result = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False)
+    assert result.returncode == 0, f"{' '.join(command)}\n{result.stdout}{result.stderr}"
