@@ -19,7 +19,7 @@ from kcli_protocol.records.batch import MAGIC
 LOG = ".log"
 INDEX = ".index"
 NO_TIMESTAMP = NO_OFFSET = -1
-IN_MEMORY = "A running kcli server keeps the active segment's indexes in memory, and writes them when it stops."
+NOT_WRITTEN_YET = "A running kcli server writes the indexes of a new segment with a short delay."
 MAX_INT = 2**31 - 1
 FIRST_BATCH_BYTES = 16 << 10  # an index leads to a batch of which usually only the header is needed
 AddLine = Callable[[str, dict[str, Any]], None]  # gets a line of text, and the same as JSON values
@@ -222,7 +222,7 @@ def _sibling(path: str, suffix: str) -> str:
 
 def _index_content(path: str) -> bytes:
     if not os.path.exists(path):
-        note = "" if not os.path.exists(_sibling(path, ".log")) else f"\n{IN_MEMORY}"
+        note = "" if not os.path.exists(_sibling(path, ".log")) else f"\n{NOT_WRITTEN_YET}"
         raise Setup("Invalid max index size: -1", f"There is no file {path}.{note}")
     return read_file(path)
 

@@ -4,6 +4,8 @@ import struct
 from collections.abc import Mapping
 from typing import Any
 
+import cramjam
+
 from kcli_protocol.records import batch, build
 
 HEADER = struct.Struct(">qiibIhiqqqhii")
@@ -28,6 +30,14 @@ def damaged(
     records = records[: len(records) - cut] + more
     batch_data = _assembled(batch.header(data)._replace(**header), records)
     return build.recompress(batch_data, codec) if codec else batch_data
+
+
+def with_linked_lz4_blocks(data: bytes | bytearray) -> bytes:
+    """An uncompressed batch, compressed as Python's `lz4.frame` does by default."""
+    compressor = cramjam.lz4.Compressor(content_checksum=False, block_linked=True)
+    compressor.compress(bytes(data[batch.HEADER_SIZE :]))
+    head = batch.header(data)
+    return _assembled(head._replace(attributes=head.attributes | batch.LZ4), bytes(compressor.finish()))
 
 
 def _assembled(head: batch.Header, records: bytes) -> bytes:

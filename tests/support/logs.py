@@ -65,6 +65,9 @@ class NoOwner:
     def schedule_tick(self, log: object) -> None:
         pass
 
+    def schedule_save(self, log: object, *, only_appended: bool) -> None:
+        pass
+
 
 def new_disk() -> MemoryDisk:
     disk = MemoryDisk(lambda: NOW)

@@ -108,6 +108,7 @@ class Network:
         self._writing: set[BrokerConnection] = set()  # connections that wait until their sockets accept more data
         self._metadata_topics: set[str] | None = set()  # None: all topics
         self._create_topics = False
+        self._is_first_creating_request = False  # whether the next request is the first that may create these topics
         self._metadata_is_stale = False
         self._metadata_requested = False
         self._next_metadata_ms = 0.0
@@ -291,7 +292,7 @@ class Network:
     def keep_metadata_of(self, topics: Iterable[str] | None, *, create: bool = False) -> None:
         """Choose the topics whose metadata is kept fresh (None: all), and whether requests may create them."""
         self._metadata_topics = None if topics is None else set(topics)
-        self._create_topics = create
+        self._create_topics = self._is_first_creating_request = create
         self._next_metadata_ms = 0.0
         self.refresh_metadata()
 
@@ -310,6 +311,8 @@ class Network:
         self._metadata_is_stale = False
         self._metadata_requested = True
         self._next_metadata_ms = now_ms + self.settings.retry_backoff_ms
+        may_create = self._is_first_creating_request
+        self._is_first_creating_request = False
         all_topics = self._metadata_topics is None
         topics = (
             None
@@ -327,6 +330,10 @@ class Network:
                 self._rebootstrap(
                     f"The cluster at {connection.named} has moved; looking for it at {self._connection.named}"
                 )
+                return
+            if may_create and any(row.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION for row in response.topics):
+                self._next_metadata_ms = 0.0  # a new topic is never in the first response, and often in the second
+                self._metadata_is_stale = True
                 return
             self.metadata_at = self.now_ms()
             if not response.brokers:  # a broker that has just started has no metadata yet

@@ -18,12 +18,16 @@ from kcli_protocol.records.batch import (
     CRC_FROM,
     HEADER_SIZE,
     LENGTH_END,
+    LZ4,
     MAGIC,
     MIN_BATCH_LENGTH,
     TRANSACTIONAL,
     ZSTD,
     Header,
 )
+
+_LZ4_FLAGS_AT = HEADER_SIZE + 4  # after the magic number of the frame
+_LZ4_INDEPENDENT_BLOCKS = 0x20
 
 
 class Rule(Enum):
@@ -43,6 +47,10 @@ class Rule(Enum):
         ErrorCode.INVALID_RECORD,
         "There must be exactly one record batch for each partition, but more were received.",
     )
+    BASE_OFFSET_0 = (
+        ErrorCode.INVALID_RECORD,
+        "The base offset of a produced record batch should be 0, but it is {head.base_offset}.",
+    )
     NOT_TOO_LARGE = (
         ErrorCode.MESSAGE_TOO_LARGE,
         "The record batch has {size} bytes, which exceeds the maximum configured value of {largest}.",
@@ -57,6 +65,10 @@ class Rule(Enum):
     ZSTD_SINCE_VERSION_7 = (
         ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
         "Produce requests of this version may not hold ZStandard compression.",
+    )
+    INDEPENDENT_LZ4_BLOCKS = (
+        ErrorCode.INVALID_RECORD,
+        "The LZ4 frame has linked blocks, which Java's consumer cannot read.",
     )
     NO_CONTROL_RECORDS = ErrorCode.INVALID_RECORD, "Clients are not allowed to write control records."
     TRANSACTIONS_HAVE_A_PRODUCER = (
@@ -89,12 +101,14 @@ def check_batch(data: Buffer, largest: int, zstd: bool = True) -> Header:
         raise Rule.WHOLE_HEADER.violation(size=size) if size else Rule.THERE.violation()
     fields = batch.header_fields(data)
     head = batch.header_of(fields)
-    _, length, _, magic, crc, attributes, delta, _, _, producer_id, epoch, sequence, count = fields
+    base_offset, length, _, magic, crc, attributes, delta, _, _, producer_id, epoch, sequence, count = fields
     if magic != MAGIC:
         raise Rule.MAGIC_2.violation(head=head)
     if length != size - LENGTH_END:
         has_more = MIN_BATCH_LENGTH <= length < size - LENGTH_END
         raise Rule.ALONE.violation() if has_more else Rule.WHOLE.violation(head=head, size=size)
+    if base_offset:
+        raise Rule.BASE_OFFSET_0.violation(head=head)
     if size > largest:
         raise Rule.NOT_TOO_LARGE.violation(size=size, largest=largest)
     if batch.crc32c(data[CRC_FROM:]) != crc:
@@ -102,18 +116,24 @@ def check_batch(data: Buffer, largest: int, zstd: bool = True) -> Header:
     if not 0 < count == delta + 1:
         raise Rule.AN_OFFSET_FOR_EACH_RECORD.violation(head=head)
     if attributes:
-        _check_attributes(head, zstd)
+        _check_attributes(data, head, zstd)
     if producer_id >= 0 and (epoch < 0 or sequence < 0):
         raise (Rule.PRODUCERS_HAVE_AN_EPOCH if epoch < 0 else Rule.PRODUCERS_COUNT).violation(head=head)
     return head
 
 
-def _check_attributes(head: Header, zstd: bool) -> None:
+def _check_attributes(data: Buffer, head: Header, zstd: bool) -> None:
     attributes = head.attributes
     if attributes & CODEC_MASK > ZSTD:
         raise Rule.KNOWN_COMPRESSION.violation(head=head)
     if attributes & CODEC_MASK == ZSTD and not zstd:
         raise Rule.ZSTD_SINCE_VERSION_7.violation()
+    if (
+        attributes & CODEC_MASK == LZ4
+        and len(data) > _LZ4_FLAGS_AT
+        and not data[_LZ4_FLAGS_AT] & _LZ4_INDEPENDENT_BLOCKS
+    ):
+        raise Rule.INDEPENDENT_LZ4_BLOCKS.violation()
     if attributes & CONTROL:
         raise Rule.NO_CONTROL_RECORDS.violation()
     if attributes & TRANSACTIONAL and head.producer_id < 0:

@@ -80,6 +80,15 @@ def _check_in_detail(data: bytes, head: Header, keyed: bool, times: TimeRange) -
     return max_timestamp
 
 
+def append_time_rejection(head: Header) -> RecordsRejected:
+    """The error for a batch that is marked LogAppendTime, in a topic where only the broker may mark batches so."""
+    errors = _RecordErrors()
+    errors.has_invalid_timestamp = True
+    for index in range(min(head.count, MAX_ERRORS)):
+        errors.add(index, "Invalid timestamp type. Producer should not set timestamp type to LogAppendTime.")
+    return errors.rejection()
+
+
 def check_record_sizes(data: Buffer, max_bytes: int) -> None:
     """Check a batch that `check_records` has accepted against max.decompressed.message.bytes.
 

@@ -1,9 +1,11 @@
 """Metadata (key 3): brokers, topics and the leaders of partitions, as the client's listener sees them.
 
-If a requested topic does not exist and automatic creation is allowed, it is created before the response, unless the
-controller takes too long. Errors: INVALID_REQUEST (a topic id in a version that accepts names only),
-INVALID_TOPIC_EXCEPTION, LEADER_NOT_AVAILABLE, LISTENER_NOT_FOUND, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION. Source:
-KIP-4, KIP-204 (auto creation), KIP-430 (v8), KIP-516 (v10), KIP-1102 (v13).
+As in Apache Kafka, an auto-created topic is unknown in the response to the request that creates it: a client that does
+not retry must fail here as it does there. The response waits briefly for the creation, so the first retry succeeds.
+
+Errors: INVALID_REQUEST (a topic id in a version that accepts names only), INVALID_TOPIC_EXCEPTION,
+LEADER_NOT_AVAILABLE, LISTENER_NOT_FOUND, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
+Source: KIP-4, KIP-204 (auto creation), KIP-430 (v8), KIP-516 (v10), KIP-1102 (v13).
 """
 
 from collections.abc import Awaitable, Hashable, Iterable, Iterator, Sequence
@@ -75,9 +77,9 @@ def _answer(
     if requested and request.allow_auto_topic_creation and broker.config.flag("auto.create.topics.enable"):
         topics = broker.image.topics
         absent = (row.name for row in requested if row.name is not None and row.name not in topics)
-        missing = list(islice(absent, MAX_CREATED + 1))
-        if 0 < len(missing) <= MAX_CREATED:
-            return _create_and_answer(broker, ctx, request, requested, missing)
+        new_topics = list(islice(absent, MAX_CREATED + 1))
+        if 0 < len(new_topics) <= MAX_CREATED:
+            return _create_and_answer(broker, ctx, request, requested, new_topics)
     return _response(broker, ctx, request, requested, {})
 
 
@@ -90,9 +92,11 @@ async def _create_and_answer(
     ctx: RequestContext,
     request: MetadataRequest,
     requested: Sequence[MetadataRequestTopic],
-    missing: list[str],
+    new_topics: list[str],
 ) -> Answer:
-    failed = await broker.topic_creation.create_missing(broker.config, missing)
+    failed = await broker.topic_creation.create_missing(broker.config, new_topics)
+    if not broker.config.flag("auto.create.topics.in.first.response"):
+        failed = {name: missing(name) for name in new_topics} | failed
     return _response(broker, ctx, request, requested, failed)
 
 
@@ -165,7 +169,7 @@ def _requested_topic(
     failed: dict[str, ErrorCode],
 ) -> MetadataResponseTopic:
     topic = _find_topic(image, row)
-    if topic is not None:
+    if topic is not None and topic.name not in failed:
         return _topic(view, ctx, topic, operations)
     if row.topic_id != ZERO_UUID:
         return MetadataResponseTopic(ErrorCode.UNKNOWN_TOPIC_ID, None, row.topic_id)

@@ -18,7 +18,8 @@ Source: KIP-98 (v3), KIP-467 (v8), KIP-482 (v9), KIP-951 (v10), KIP-890 (v11, v1
 """
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Sequence
+from operator import attrgetter
 from typing import NamedTuple
 from uuid import UUID
 
@@ -29,6 +30,7 @@ from kcli_protocol.messages.produce import (
     BatchIndexAndErrorMessage,
     LeaderIdAndEpoch,
     NodeEndpoint,
+    PartitionProduceData,
     PartitionProduceResponse,
     ProduceRequest,
     ProduceResponse,
@@ -62,11 +64,14 @@ WITH_LOG_START = (
     ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
 )
 
+_index = attrgetter("index")
 
 Answer = ProduceResponse | DelayedProduce | None
 
 
 def handle(broker: Broker, ctx: RequestContext, request: ProduceRequest) -> Answer | Awaitable[Answer]:
+    if _has_repeated_partitions(request.topic_data):
+        request.topic_data = _without_repeated_partitions(request.topic_data)
     if request.acks not in (ALL, 0, 1):
         return _refuse_all(request, ErrorCode.INVALID_REQUIRED_ACKS)
     if request.transactional_id is None:
@@ -75,6 +80,21 @@ def handle(broker: Broker, ctx: RequestContext, request: ProduceRequest) -> Answ
     if checks.pending:
         return _verify_first(broker, ctx, copy_request(request), checks)
     return _produce(broker, ctx, request, checks)
+
+
+def _has_repeated_partitions(topics: Sequence[TopicProduceData]) -> bool:
+    for topic in topics:
+        if len(set(map(_index, topic.partition_data))) < len(topic.partition_data):
+            return True
+    return len(topics) > 1 and len({(topic.name, topic.topic_id) for topic in topics}) < len(topics)
+
+
+def _without_repeated_partitions(topics: Sequence[TopicProduceData]) -> list[TopicProduceData]:
+    """Apache Kafka stores only the last batch that a request has for a partition, and reports only that batch."""
+    batches: dict[tuple[str, UUID], dict[int, PartitionProduceData]] = {}
+    for topic in topics:
+        batches.setdefault((topic.name, topic.topic_id), {}).update({data.index: data for data in topic.partition_data})
+    return [TopicProduceData(name, topic_id, list(by_index.values())) for (name, topic_id), by_index in batches.items()]
 
 
 def _refuse_all(request: ProduceRequest, code: ErrorCode) -> ProduceResponse:

@@ -54,6 +54,8 @@ class BatchValidator:
         attributes = head.attributes
         size = len(data)
         if self.append_time:
+            if attributes & APPEND_TIME:
+                raise record_validation.append_time_rejection(head)
             times = ANY_TIME
         else:
             times = timestamp_ms - self._before_max_ms, timestamp_ms + self._after_max_ms
@@ -127,7 +129,7 @@ class BatchValidator:
             self._check_size(len(data))
             head = batch.header(data)
         if self.append_time:
-            data = writable(data)
+            data = bytearray(data)  # a copy: a batch that is not staged may be validated again
             build.restamp_append_time(data, timestamp_ms)
             head = batch.header(data)
         if len(data) > self._segment_bytes:

@@ -1,7 +1,7 @@
 """The leader epochs of a log, each with its first offset. They show where the logs of two replicas diverge.
 
-The file is written at rolls, flushes and clean stops, not at each new epoch: after a crash, epochs above the recovery
-point are read from the headers of the batches.
+A new epoch does not wait for its file: after a crash, the epochs of the segments that are recovered are read from the
+headers of their batches.
 Source: KIP-101, KIP-279.
 """
 

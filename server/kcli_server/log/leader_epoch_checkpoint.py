@@ -16,6 +16,12 @@ class LeaderEpochCheckpoint:
         self._disk, self._epochs = disk, epochs
         self._path = f"{folder}/{file_names.EPOCHS}"
         self._unpublished: tuple[int, list[tuple[int, int]]] | None = None  # (the offset that requires it, its entries)
+        self._entries_in_place: list[tuple[int, int]] | None = None  # those that `write_in_place` left in the file
+
+    @property
+    def is_unpublished(self) -> bool:
+        """Whether a new file waits for `publish`, which will replace the current file."""
+        return self._unpublished is not None
 
     def save(self) -> None:
         """Write changed entries durably, now. Raises OSError."""
@@ -23,6 +29,20 @@ class LeaderEpochCheckpoint:
         if self._epochs.dirty:
             self._disk.replace(self._path, checkpoint_formats.format_epochs(self._epochs.entries))
             self._epochs.dirty = False
+            self._entries_in_place = None
+
+    def write_in_place(self) -> bool:
+        """Overwrite the file with changed entries; return whether there were any. Raises OSError.
+
+        A crash may corrupt the file, so this is only for a log whose recovery reads all batches. The entries remain
+        dirty, and are saved durably before that changes.
+        """
+        entries = self._epochs.entries
+        if not self._epochs.dirty or entries == self._entries_in_place:
+            return False
+        write_whole(self._disk, self._path, checkpoint_formats.format_epochs(entries))
+        self._entries_in_place = entries
+        return True
 
     def write_unsynced(self, offset: int) -> list[str]:
         """Write changed entries without a sync; return the files to sync before `offset` counts as durable."""
@@ -44,6 +64,6 @@ class LeaderEpochCheckpoint:
         if offset <= synced:
             self._disk.rename(self._path + file_names.NEW, self._path)
             self._epochs.dirty = self._epochs.entries != entries
-            self._unpublished = None
+            self._unpublished = self._entries_in_place = None
             debt.add_due(synced, [])  # the folder
         return False

@@ -8,7 +8,9 @@ When a disk operation fails, the directory goes offline with all its logs; the n
 
 import logging
 from collections.abc import Callable, Generator, Iterator
+from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 from uuid import UUID
 
 from kcli_protocol.errors import Rejected
@@ -38,6 +40,9 @@ from kcli_server.ports import REMOVALS, SYNCS, Lock, Rng, ThreadJob, Workers
 
 logger = logging.getLogger(__name__)
 LOCK = ".lock"
+# `save_next_logs` runs ten times a second, and takes about 0.1 ms for a log. Busy logs are always behind.
+STALE_LOGS_PER_SAVE = 10
+APPENDED_LOGS_PER_SAVE = 1
 
 
 class LogDir:
@@ -72,6 +77,9 @@ class LogDir:
         self._offsets = OffsetCheckpoints(self._disk, path)
         self._cleaned: dict[PartitionName, int] = {}  # where the last compaction ended
         self.ticked: dict[PartitionLog, None] = {}  # those that may have more to do than retention
+        # The logs whose index or epoch files are behind, the longest-waiting first.
+        self._logs_with_stale_files: dict[PartitionLog, None] = {}  # a file is missing or wrong
+        self._logs_with_short_indexes: dict[PartitionLog, None] = {}  # only the latest entries are missing
         self._written_state: list[tuple[str, int, int, int]] | None = None  # the state that was written last
         self._checkpointed: set[PartitionName] = set()  # in the checkpoints, or in those that are being written
         self._unopened: set[PartitionName] = set()  # whose folders are here, but were not opened
@@ -332,6 +340,21 @@ class LogDir:
     def schedule_tick(self, log: SegmentedLog) -> None:
         assert isinstance(log, PartitionLog)
         self.ticked[log] = None
+
+    def schedule_save(self, log: SegmentedLog, *, only_appended: bool) -> None:
+        assert isinstance(log, PartitionLog)
+        (self._logs_with_short_indexes if only_appended else self._logs_with_stale_files)[log] = None
+
+    def save_next_logs(self) -> None:
+        """Update the index and epoch files of the logs that have waited longest."""
+        for queue, count in (
+            (self._logs_with_stale_files, STALE_LOGS_PER_SAVE),
+            (self._logs_with_short_indexes, APPENDED_LOGS_PER_SAVE),
+        ):
+            for log in list(islice(queue, count)):
+                del queue[log]
+                with suppress(StorageFailed):  # `log_failed` has taken the directory offline
+                    log.save_indexes_and_epochs()
 
     def checkpoint_now(self, log: SegmentedLog) -> None:
         assert isinstance(log, PartitionLog)

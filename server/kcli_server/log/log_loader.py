@@ -232,8 +232,7 @@ class _Loader:
                 active = True
             if not active:
                 segment.complete_time_index()
-                self.unsynced += segment.save_indexes()
-            self.unsynced.append(segment.log_path)
+            self.unsynced += [*segment.save_indexes(), segment.log_path]
             if active:
                 break
         self.epochs.truncate_end(self.leo)

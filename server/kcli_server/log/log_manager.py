@@ -329,10 +329,12 @@ class LogManager:
             assert directory.offline is not None
 
     def sync(self) -> None:
-        """Start the syncs of segments that are due, and compaction.
+        """Update some index and epoch files, and start the syncs of segments that are due, and compaction.
 
         Call it often: the more a sync has to write, the longer do writers wait.
         """
+        for directory in self._all_directories:
+            directory.save_next_logs()
         for log in [log for directory in self._all_directories for log in directory.ticked if log.unsynced.is_due]:
             self._sync(log)
         self.cleaner.tick(self.compaction)

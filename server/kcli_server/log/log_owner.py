@@ -32,6 +32,10 @@ class LogOwner(Protocol[L]):
         """Call the log's `tick` not only for retention. Most of a node's thousands of logs do not need that."""
         ...
 
+    def schedule_save(self, log: L, *, only_appended: bool) -> None:
+        """Call the log's `save_indexes_and_epochs` soon; less urgently if its indexes have only grown."""
+        ...
+
     def run_in_thread(self, job: ThreadJob, queue: str = SYNCS) -> None:
         """Run a job in a thread."""
         ...

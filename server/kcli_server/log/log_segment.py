@@ -1,7 +1,7 @@
 """One segment of a log: the `.log` file with its batches, and its three indexes.
 
-Files are opened and indexes read when they are first needed. The active segment's indexes grow in memory and are saved
-at rolls, flushes and closes: after a crash they are built again from the batches. What is staged (`size`) may be ahead
+Files are opened and indexes read when they are first needed. The active segment's indexes grow in memory, and their
+files follow without a sync: after a crash they are built again from the batches. What is staged (`size`) may be ahead
 of what is written (`written`); only what is written can be read.
 
 Offsets are absolute, but for those inside indexes, which count from `base`.
@@ -316,17 +316,15 @@ class LogSegment:
             path = self._path(suffix)
             data = index.unsaved()
             exists = self._files.disk.exists(path)
-            if not data and not exists and (suffix == file_names.TXN_INDEX or self.written == 0):
-                continue  # nobody needs indexes of an empty segment: a node may have thousands
             end = index.saved * entry_bytes
-            if not data and exists and self._files.disk.size(path) == end:
-                continue
+            if not data and (self._files.disk.size(path) == end if exists else suffix == file_names.TXN_INDEX):
+                continue  # a segment without aborted transactions has no file for them
             file = self._files.disk.open(path, create=True)
             try:
-                if file.size() != end:
-                    file.truncate(end)
                 if data:
                     file.pwritev([data], end)
+                if file.size() != end + len(data):  # not before the write: ext4 flushes a file that was emptied
+                    file.truncate(end + len(data))
             finally:
                 file.close()
             index.saved += len(data) // entry_bytes

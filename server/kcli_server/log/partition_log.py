@@ -201,6 +201,28 @@ class PartitionLog(AppendableLog):
             self.flush()
             self._flushed_ms = now_ms
 
+    def save_indexes_and_epochs(self) -> None:
+        """Update the files of the active segment's indexes and of the leader epochs. Raises StorageFailed.
+
+        The node does not need them while it runs: they are for people who look at a partition with `dump-log`.
+        """
+        self._is_save_scheduled = False
+        if self.failed or not self.has_folder:
+            return
+        if self.truncation is not None:
+            self.schedule_save()
+            return
+        self.write()
+        with self.fence_on_error():
+            self._active.save_indexes()
+            if len(self.segments) == 1 and not self.epochs_file.is_unpublished:  # most logs: no sync is needed
+                self._changed |= self.epochs_file.write_in_place()
+            elif self.epochs.dirty and self.unsynced.is_due:  # that sync would publish the file without syncing it
+                self.schedule_save()
+            elif self.epochs.dirty:
+                self.unsynced.add_due(self.recovery_point, self.epochs_file.write_unsynced(self.recovery_point))
+                self.owner.schedule_tick(self)
+
     def _on_deleted(self, paths: list[str], error: OSError | None) -> None:
         self.deletions.mark_deleted(paths)
         if error is not None and not self.failed:  # the folder of a deleted log has another name

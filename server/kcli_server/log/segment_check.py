@@ -107,8 +107,8 @@ def check_in_steps(
             turn_began = at
         segment.note_batch(head.size, head.last_offset, head.max_timestamp)
         epoch = head.partition_leader_epoch
-        if epoch >= 0 and epochs.epoch_of(head.base_offset) != epoch:
-            # The checkpoint is older than a truncation: the batches are right.
+        if epoch >= 0 and epochs.epoch_of(head.last_offset) != epoch:
+            # The checkpoint is older than a truncation, or newer than the batches that a crash left: they are right.
             epochs.truncate_end(head.base_offset)
             if epochs.latest is None or epochs.latest < epoch:
                 epochs.assign(epoch, head.base_offset)

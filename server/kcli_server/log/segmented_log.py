@@ -40,6 +40,7 @@ class SegmentedLog:
         "_changed",
         "_disk",
         "_flushed_ms",
+        "_is_save_scheduled",
         "_jitter",
         "_pending",
         "_reader",
@@ -109,6 +110,7 @@ class SegmentedLog:
             epochs = [] if end is None else self.epochs_file.write_unsynced(end)  # they may come from the batches
             self.unsynced.recovered([*loaded.unsynced, *epochs], end)
         self._flushed_ms = now_ms
+        self._is_save_scheduled = False
         self.deletions = DelayedDeletions()
         self._apply_settings(settings)
 
@@ -182,6 +184,7 @@ class SegmentedLog:
         self._active.create_files(new=True)
         self.unsynced.new_folder(self._active.log_path)
         self.has_folder = self._changed = True
+        self.schedule_save()
         if self.topic_id:
             self.unsynced.add(topic_id_file.write(self._disk, self.path, self.topic_id))
 
@@ -198,6 +201,8 @@ class SegmentedLog:
         self._written = self.leo
         self._changed = True
         self._pending = []
+        if not self._is_save_scheduled:
+            self.schedule_save(only_appended=True)
         if active.written >= self.unsynced.next_sync_size:
             self.unsynced.add_grown_segment(active.log_path, active.written, self.leo - 1)
             self.owner.schedule_tick(self)
@@ -251,7 +256,7 @@ class SegmentedLog:
     def roll_needs_sync(self, size: int) -> bool:
         """Whether a batch of this size causes a roll that waits for a sync: call `sync_before_roll` first."""
         settings = self._settings
-        return "compact" in settings.cleanup_policy and 0 < self._active.size > settings.segment_bytes - size
+        return 0 < self._active.size > settings.segment_bytes - size and "compact" in settings.cleanup_policy
 
     def sync_before_roll(self, on_done: Callable[[], None]) -> SyncJob:
         """Sync what the next roll needs on disk, so that the roll itself waits only briefly."""
@@ -271,6 +276,12 @@ class SegmentedLog:
         self.unsynced.add(self._active.log_path)
         self._room = SegmentLimits.of(self._settings, self._jitter)
         self._changed = True
+        self.schedule_save()
+
+    def schedule_save(self, *, only_appended: bool = False) -> None:
+        """Note that the active segment's indexes or the leader epochs may have changed."""
+        self._is_save_scheduled = True
+        self.owner.schedule_save(self, only_appended=only_appended)
 
     # -- syncing
 

@@ -84,6 +84,7 @@ class TruncatableLog(SegmentedLog):
         self.epochs.truncate_end(offset)
         self._changed = True
         self.unsynced.discard_offsets()
+        self.schedule_save()
         self.notify_change()
 
     def _run_truncation(self, steps: Iterator[FilesToSync], *, in_background: bool) -> None:
@@ -115,6 +116,7 @@ class TruncatableLog(SegmentedLog):
         self.log_start_offset = offset
         self.hw = max(self.hw, offset)
         self.epochs.truncate_start(offset)
+        self.schedule_save()
         self._changed = True
         self.notify_change()
 

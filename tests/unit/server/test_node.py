@@ -177,10 +177,20 @@ async def test_a_log_that_the_metadata_does_not_know_is_set_aside() -> None:
     await world.node.stop()
 
 
+@pytest.mark.parametrize("is_in_first_response", [False, True])
+async def test_an_auto_created_topic_is_unknown_in_the_first_response_by_default(is_in_first_response: bool) -> None:
+    world = OneNode(properties="auto.create.topics.in.first.response=true\n" if is_in_first_response else "")
+    await world.start()
+    response = await world.ask(ApiKey.METADATA, MetadataRequest([MetadataRequestTopic(name="orders")]))
+    assert response.topics[0].error_code == (0 if is_in_first_response else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    await world.node.stop()
+
+
 async def test_asking_for_a_topic_creates_it_where_that_is_allowed() -> None:
     world = OneNode(properties="num.partitions=3\n")
     await world.start()
     topics = [MetadataRequestTopic(name=name) for name in ("asked", "bad name", "__consumer_offsets")]
+    await world.ask(ApiKey.METADATA, MetadataRequest(topics))
     response = await world.ask(ApiKey.METADATA, MetadataRequest(topics))
     assert [(row.error_code, len(row.partitions)) for row in response.topics] == [
         (ErrorCode.NONE, 3),

@@ -146,6 +146,7 @@ class Partition:
             self.log.finish_truncation()
         leo = self.log.leo
         self.log.epochs.assign(registration.leader_epoch, leo)
+        self.log.schedule_save()
         self.leader = PartitionLeader(
             node,
             registration.leader_epoch,

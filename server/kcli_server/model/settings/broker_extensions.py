@@ -3,7 +3,7 @@
 Source: KIP-966, part 2 (unclean recovery). It proposes five minutes for the time-out.
 """
 
-from kcli_server.model.settings.declare import HONOURED, LOW, long, text, words
+from kcli_server.model.settings.declare import HONOURED, LOW, NO_RULE, boolean, long, text, words
 from kcli_server.model.settings.definition import Table, table
 from kcli_server.model.settings.validators import AT_LEAST_0, AddressOrNone, EachOf
 
@@ -12,6 +12,9 @@ FORMER_FAST_PATHS = ("read-ahead", "idle-partitions")  # accepted, as existing f
 
 EXTENSIONS: Table = table(
     (
+        boolean("auto.create.topics.in.first.response", False, NO_RULE,
+                "Whether the Metadata request that auto-creates a topic already returns it, unlike in Apache Kafka.",
+                LOW, HONOURED),
         long("broker.gone.grace.ms", 50, AT_LEAST_0,
              "After a broker's connection is lost, the controller waits this long before it checks the broker.",
              LOW, HONOURED),

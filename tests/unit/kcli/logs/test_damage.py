@@ -92,12 +92,12 @@ def test_a_record_is_looked_for_and_replicas_are_compared_in_damaged_files(
     assert b"Traceback" not in capfdbinary.readouterr().err
 
 
-def test_the_indexes_that_a_running_server_has_in_memory_are_reported(
+def test_a_missing_index_of_an_existing_segment_is_explained(
     sound: Path, tmp_path: Path, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     (tmp_path / f"{STEM}.log").write_bytes((sound / "plain" / f"{STEM}.log").read_bytes())
     assert run(["dump-log", "--files", f"{tmp_path}/{STEM}.index"]) == 1
     assert capfdbinary.readouterr().err.decode() == (
         f"Invalid max index size: -1\nThere is no file {tmp_path}/{STEM}.index.\n"
-        "A running kcli server keeps the active segment's indexes in memory, and writes them when it stops.\n"
+        "A running kcli server writes the indexes of a new segment with a short delay.\n"
     )

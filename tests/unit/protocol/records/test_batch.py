@@ -88,7 +88,6 @@ def test_a_valid_batch_is_accepted() -> None:
     data = plain()
     assert batch_validation.check_batch(memoryview(b"abc" + data)[3:], len(data)) == batch.header(data)
     assert code(plain(producer_id=0, producer_epoch=0, base_sequence=0, transactional=True)) is ErrorCode.NONE
-    assert code(plain(base_offset=7)) is ErrorCode.NONE  # the leader gives offsets, whatever a client counted from
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ from kcli_protocol.records import batch, build
 from kcli_protocol.records.batch import CONTROL, ZSTD, Record
 from kcli_protocol.records.batch_validation import Rule
 from kcli_server.log.partition_log import PartitionLog
+from tests.support.damage import with_linked_lz4_blocks
 from tests.support.logs import NOW, new_disk, open_log
 
 LARGEST, BOUND_MS = 1000, 50
@@ -19,7 +20,16 @@ SETTINGS: dict[str, Any] = {
     "message_timestamp_before_max_ms": BOUND_MS,
     "message_timestamp_after_max_ms": BOUND_MS,
 }
-LENGTH, MAGIC, CRC, ATTRIBUTES, EPOCH, SEQUENCE, COUNT = 8, 16, 17, 21, 51, 53, 57  # where the fields are
+BASE_OFFSET, LENGTH, MAGIC, CRC, ATTRIBUTES, EPOCH, SEQUENCE, COUNT = (
+    0,
+    8,
+    16,
+    17,
+    21,
+    51,
+    53,
+    57,
+)  # where the fields are
 
 
 def good(sequence: int = 1, value: bytes = b"v", time: int = NOW, codec: int = 0) -> bytearray:
@@ -48,11 +58,13 @@ EXAMPLES: dict[Rule, Callable[[], bytes | bytearray]] = {
     Rule.MAGIC_2: lambda: patched(MAGIC, ">b", 1),
     Rule.WHOLE: lambda: patched(LENGTH, ">i", LARGEST),
     Rule.ALONE: lambda: patched(MAGIC, ">b", batch.MAGIC, behind=good(2)),
+    Rule.BASE_OFFSET_0: lambda: patched(BASE_OFFSET, ">q", 1),
     Rule.NOT_TOO_LARGE: lambda: good(value=bytes(LARGEST)),
     Rule.RIGHT_CRC: flipped,
     Rule.AN_OFFSET_FOR_EACH_RECORD: lambda: patched(COUNT, ">i", 2),
     Rule.KNOWN_COMPRESSION: lambda: patched(ATTRIBUTES, ">h", ZSTD + 1),
     Rule.ZSTD_SINCE_VERSION_7: lambda: good(codec=ZSTD),
+    Rule.INDEPENDENT_LZ4_BLOCKS: lambda: with_linked_lz4_blocks(good()),
     Rule.NO_CONTROL_RECORDS: lambda: patched(ATTRIBUTES, ">h", CONTROL),
     Rule.TRANSACTIONS_HAVE_A_PRODUCER: lambda: build.build([Record(0, NOW, None, b"v")], transactional=True),
     Rule.PRODUCERS_HAVE_AN_EPOCH: lambda: patched(EPOCH, ">h", -1),

@@ -42,6 +42,9 @@ class Recorder:
     def schedule_tick(self, log: object) -> None:
         pass
 
+    def schedule_save(self, log: object, *, only_appended: bool) -> None:
+        pass
+
     def checkpoint_now(self, log: object) -> None:
         assert isinstance(log, PartitionLog)
         self.points.append((log.recovery_point, log.log_start_offset))

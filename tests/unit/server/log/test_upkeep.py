@@ -2,8 +2,11 @@
 
 from random import Random
 
+import pytest
+
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import Record
+from kcli_server.log import offset_index
 from kcli_server.log.log_loader import LogCheckpoint
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.metrics import compaction
@@ -162,3 +165,35 @@ def test_a_crash_never_loses_only_the_first_segment_of_a_restarted_log() -> None
             disk.crashed(Random(seed), Temper.SCATTER), checkpoint=LogCheckpoint(log_start=5), segment_bytes=90
         )
         assert recovered.log_start_offset == 5
+
+
+def test_a_new_log_gets_empty_indexes_without_a_sync() -> None:
+    node = Node(ONE)
+    dirs = node.started()
+    log = dirs.create_log("t", 0, TOPIC, SETTINGS)
+    log.epochs.assign(0, 0)
+    dirs.sync()
+    assert {name: node.disk.read(f"{log.path}/{name}") for name in node.disk.list(log.path) if "meta" not in name} == {
+        "00000000000000000000.index": b"",
+        "00000000000000000000.log": b"",
+        "00000000000000000000.timeindex": b"",
+        "leader-epoch-checkpoint": b"0\n1\n0 0\n",
+    }
+    assert dirs.syncs == 0
+
+
+@pytest.mark.parametrize("rolls", [False, True], ids=["one segment", "two segments"])
+def test_the_index_and_epoch_files_follow_a_running_log(rolls: bool) -> None:
+    node = Node(ONE)
+    dirs = node.started()
+    log = dirs.create_log("t", 0, TOPIC, LogSettings(index_interval_bytes=0))
+    log.append(records(1), 0, NOW)
+    if rolls:
+        log.roll(NOW)
+    for leader_epoch in (0, 0, 3):
+        log.append(records(1), leader_epoch, NOW)
+        dirs.sync()
+    active = log.segments.active
+    saved_index = offset_index.parse(node.disk.read(f"{active.stem}.index"), active.size)
+    assert list(saved_index.offsets) == ([1, 2] if rolls else [1, 2, 3])
+    assert node.disk.read(f"{log.path}/leader-epoch-checkpoint") == b"0\n2\n0 0\n3 3\n"
