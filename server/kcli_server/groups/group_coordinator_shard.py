@@ -322,6 +322,11 @@ class GroupCoordinatorShard:
         group, module = self._classic_protocol_group(request.group_id)
         return decision.build(module.sync_group(group, decision, request))
 
+    def awaits_sync(self, group_id: str) -> bool:
+        """Whether a member of a classic group has not requested its assignment of this generation yet."""
+        group = self.groups.get(group_id)
+        return isinstance(group, ClassicGroup) and bool(group.pending_sync_members)
+
     def classic_group_heartbeat(self, request: HeartbeatRequest, now: Now) -> Decision[HeartbeatResponse]:
         decision = DecisionBuilder(now)
         group, module = self._classic_protocol_group(request.group_id)
