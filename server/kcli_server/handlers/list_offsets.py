@@ -124,11 +124,12 @@ def _special_position(partition: Partition, timestamp: int, end: int) -> Result 
 
 
 async def _by_time(broker: Broker, partition: Partition, timestamp: int) -> FoundOffset | None:
-    if timestamp == MAX_TIMESTAMP:
-        timestamp = await lookups.largest_timestamp(broker.logs, partition.log)
-        if timestamp < 0:
-            return None
-    return await lookups.offset_by_timestamp(broker.logs, partition.log, timestamp)
+    log = partition.log
+    if timestamp != MAX_TIMESTAMP:
+        return await lookups.offset_by_timestamp(broker.logs, log, timestamp, log.log_start_offset)
+    timestamp = await lookups.largest_timestamp(broker.logs, log)
+    # As in Apache Kafka, this may be a record below the log start offset, as long as its segment exists.
+    return await lookups.offset_by_timestamp(broker.logs, log, timestamp, start=0) if timestamp >= 0 else None
 
 
 def _visible_result(partition: Partition, found: FoundOffset | None, end: int) -> Result:

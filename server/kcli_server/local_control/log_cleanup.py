@@ -103,7 +103,7 @@ async def _first_retained_offset(broker: Broker, log: PartitionLog, end: int) ->
     settings, start = log.settings, log.log_start_offset
     if settings.retention_ms >= 0 and await largest_timestamp(broker.logs, log) >= 0:
         oldest_ms = max(broker.clock.timestamp_ms() - settings.retention_ms, 0)
-        record = await offset_by_timestamp(broker.logs, log, oldest_ms)
+        record = await offset_by_timestamp(broker.logs, log, oldest_ms, log.log_start_offset)
         start = end if record is None else min(record.offset, end)
     if settings.retention_bytes >= 0:
         start = max(start, _first_offset_within_size(log, end) if settings.retention_bytes else end)

@@ -76,6 +76,7 @@ class Compaction:
     start: int
     end: int
     aborted_across_end: tuple[AbortedTxn, ...]
+    high_watermark: int
     mark: str
     now_ms: int
     delete_retention_ms: int
@@ -182,12 +183,11 @@ class _Compactor:
         return len(numbers) > 0 and self._latest.marks.count(STAYS, numbers.start, numbers.stop) == len(numbers)
 
     def _is_empty(self, source: SourceSegment) -> bool:
-        """Whether nothing of the segment remains, not even a batch that is kept for its producer, or for the end."""
+        """Whether nothing of the segment remains, not even a batch that is kept for its producer."""
         numbers = self._plain.get(source, range(0))
         return (
             len(numbers) > 0
             and self._latest.marks.count(SUPERSEDED, numbers.start, numbers.stop) == len(numbers)
-            and source.end < self._end
             and not any(source.base <= last_offset < source.end for _, last_offset in self._work.producers.values())
         )
 
@@ -252,12 +252,12 @@ class _Compactor:
         return build.without_records(head) if self._is_needed(head) else None
 
     def _is_needed(self, head: Header) -> bool:
-        """Whether a batch without records is still needed: for a producer's sequence or epoch, or for the end."""
+        """Whether a batch without records is still needed: for a producer's sequence or epoch, or for the log end."""
+        if head.next_offset == self._work.high_watermark:
+            return True
         epoch, last_offset = self._work.producers.get(head.producer_id, (None, 0))
-        if head.producer_epoch != epoch:
-            return head.next_offset == self._end
-        last = head.is_control if last_offset < 0 else head.last_offset == last_offset
-        return last or head.next_offset == self._end
+        is_last = head.is_control if last_offset < 0 else head.last_offset == last_offset
+        return is_last and head.producer_epoch == epoch
 
     # -- writing segments
 

@@ -70,6 +70,7 @@ class CompactionRound:
             start=start,
             end=end,
             aborted_across_end=tuple(log.aborted_transactions(end, end)),
+            high_watermark=log.hw,
             mark=self._mark,
             now_ms=timestamp_ms,
             delete_retention_ms=settings.delete_retention_ms,

@@ -15,8 +15,8 @@ def dirty_from(log: PartitionLog, cleaned_to: int) -> int:
 
 
 def stable_end(log: PartitionLog) -> int:
-    """The end of the records in closed segments that are durable, and that no open transaction precedes."""
-    return min(log.segments.active.base, log.lso(log.hw), log.recovery_point)
+    """The end of the closed segments that are durable and entirely below the last stable offset."""
+    return log.segments[log.segments.floor(min(log.lso(log.hw), log.recovery_point))].base
 
 
 def clean_up_to(log: PartitionLog, start: int, timestamp_ms: int) -> int:

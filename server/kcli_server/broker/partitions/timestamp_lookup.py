@@ -21,18 +21,20 @@ async def largest_timestamp(logs: LogManager, log: PartitionLog) -> int:
     return log.largest_timestamp()
 
 
-async def offset_by_timestamp(logs: LogManager, log: PartitionLog, timestamp: int) -> FoundOffset | None:
-    """Find the first record at `timestamp` (ms) or later. Raises Rejected(CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR)."""
+async def offset_by_timestamp(logs: LogManager, log: PartitionLog, timestamp: int, start: int) -> FoundOffset | None:
+    """Find the first record at `timestamp` (ms) or later, from offset `start` on.
+
+    Raises Rejected(CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR).
+    """
     for _ in range(LOADS_PER_READ):
-        if not (parts := log.uncached_by_timestamp(timestamp, log.log_start_offset)):
+        if not (parts := log.uncached_by_timestamp(timestamp, start)):
             break
         await load_into_cache(logs, parts)
-    start = log.log_start_offset
     while (batch := log.batch_by_timestamp(timestamp, start)) is not None:
         header, data = batch
         search = partial(first_since, header, data, timestamp, start)
         found = search() if header.count <= MAX_RECORDS_ON_LOOP else await run_in_thread(logs.workers, READS, search)
         if found is not None:
             return found
-        start = max(header.next_offset, log.log_start_offset)
+        start = header.next_offset
     return None

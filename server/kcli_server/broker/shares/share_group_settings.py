@@ -90,7 +90,7 @@ class ShareGroupSettings:
             return partition.log_start_offset
         if reset.lower() != LATEST:
             since_ms = self._clock.timestamp_ms() - _ms(reset.upper())
-            record = await offset_by_timestamp(self._logs, partition.log, since_ms)
+            record = await offset_by_timestamp(self._logs, partition.log, since_ms, partition.log.log_start_offset)
             if record is not None:
                 return record[1]
         leader = partition.require_leader()

@@ -218,14 +218,16 @@ def test_a_marker_is_removed_later_than_its_transaction() -> None:
     assert heads(log) == [(2, 2, 1, False)]
 
 
-def test_compaction_ends_before_an_open_transaction() -> None:
+@pytest.mark.parametrize(("segment_bytes", "end"), [(100, 1), (250, 0)])
+def test_compaction_ends_before_the_segment_of_an_open_transaction(segment_bytes: int, end: int) -> None:
     log = filled(
         new_disk(),
         put(("a", "1")),
         put(("a", "2"), producer_id=7, producer_epoch=0, base_sequence=0, transactional=True),
         put(("a", "3")),
+        segment_bytes=segment_bytes,
     )
-    assert compacted(log) == 1
+    assert compacted(log) == end
     assert len(found(log)) == 3
 
 
