@@ -26,6 +26,7 @@
 ##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
 ##   compiled-tests  run the tests of the compiled modules, and chaos, on the compiled build (SECONDS=60)
 ##   conformance     test against Apache Kafka and other clients
+##   differential    compare the broker with Apache Kafka on generated programs (SEEDS=1000, SEED=...)
 ##   browser         test the monitor's web UI in chromium (KAFKA=1)
 ##   hosts           test kcli hosts over SSH; needs root
 ##   containers      test the container image; needs root
@@ -35,7 +36,7 @@
 ##   bench-page      do the same, and update docs/performance.md and the README
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves kafka-releases guard-mutants chaos compiled compiled-tests conformance browser hosts containers bench bench-page cluster rewrite docs pictures
+.PHONY: help demo test thorough quick pytest lint fmt sim sim-mutants moves kafka-releases guard-mutants chaos compiled compiled-tests conformance differential browser hosts containers bench bench-page cluster rewrite docs pictures
 
 # A Python built without --enable-optimizations, as pyenv builds it, is much slower. Prefer the system's Python to it.
 QUICK := import ensurepip, sys, sysconfig; \
@@ -121,6 +122,7 @@ kafka-releases: $(READY) ; $(BIN)/python -m tests.conformance.releases $(RELEASE
 guard-mutants: $(READY) ; $(BIN)/python -m tests.guards $(MUTANT)
 chaos: $(READY)        ; $(BIN)/python -m tests.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance
+differential: $(READY) ; $(BIN)/python -m tests.differential --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
 browser: $(READY)      ; $(BIN)/pytest tests/browser --timeout 600 $(if $(KAFKA),--kafka)
 hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers

@@ -53,8 +53,11 @@ class Asking:
             data += piece
         return data
 
+    def close(self) -> None:
+        self._socket.close()
+
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, e: BaseException | None, at: TracebackType | None) -> None:
-        self._socket.close()
+        self.close()

@@ -1,0 +1,1 @@
+"""Generated programs, played on kcli's broker and on Apache Kafka, whose results are compared."""

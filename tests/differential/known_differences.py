@@ -1,0 +1,95 @@
+"""The differences that docs/reference/broker-compatibility.md lists, and that a comparison therefore ignores."""
+
+import re
+from collections.abc import Sequence
+
+_BATCH = re.compile(r"(?P<first>\d+)\.\.(?P<last>\d+) epoch=")
+_RECORD = re.compile(r" (?P<offset>\d+):[^ @]+@\S+")
+
+
+def agree(program: Sequence[str], kafka_result: str, kcli_result: str) -> bool:
+    """Whether the results of a program's last step differ in known ways at most."""
+    step = program[-1]
+    kafka_result = comparable(step, kafka_result)
+    kcli_result = comparable(step, kcli_result)
+    verbs = {earlier_step.split()[0] for earlier_step in program}
+    # Apache Kafka searches only one segment for a timestamp, and that segment's records may be gone.
+    if re.match(r"list_offsets time=-?\d", step) and verbs & {"compact", "delete_records"}:
+        return kafka_result == kcli_result or " offset=-1 " in kafka_result
+    # If the log starts inside the first batch of an open transaction, Apache Kafka's last stable offset is before that.
+    if step.startswith("read ") and "delete_records" in verbs:
+        kafka_result = re.sub(r"(read_committed:) stuck$", lambda _: kcli_result.splitlines()[-1], kafka_result)
+    return kafka_result == kcli_result
+
+
+def ends_comparison(step: str, kafka_result: str) -> bool:
+    """Whether Apache Kafka has forgotten the log's producers, as it does at a restart if all records are deleted."""
+    log_start = _log_start(kafka_result)
+    has_records = any(int(batch["last"]) >= log_start for batch in _BATCH.finditer(kafka_result))
+    return step == "restart" and log_start > 0 and not has_records
+
+
+def comparable(step: str, result: str) -> str:
+    """A result without the details that are known to differ."""
+    log_start = _log_start(result)
+    lines = [_without_base_timestamp_if_compacted(line) for line in result.splitlines()]
+    lines = [_without_deleted_part(line, log_start) for line in lines]
+    result = _without_indexes_of_empty_segments(_without_first_snapshot("\n".join(lines)))
+    if step.startswith("fetch "):
+        return _with_stable_offset_in_log(_without_later_aborted_transactions(result))
+    if step.startswith("list_offsets time=latest"):
+        return _with_stable_offset_in_log(result)
+    if step.startswith("produce ") and not result.startswith("NONE"):
+        return re.sub(r" log_start_offset=\S+", "", result).replace("UNKNOWN_SERVER_ERROR", "INVALID_RECORD")
+    return result
+
+
+def _log_start(result: str) -> int:
+    match = re.search(r"(?:log_start_offset=|epochs: \[\(\d+, )(\d+)", result)
+    return int(match[1]) if match else 0
+
+
+def _without_base_timestamp_if_compacted(line: str) -> str:
+    """Apache Kafka encodes the remaining records of a batch again, relative to the first of them. kcli copies them."""
+    batch = _BATCH.search(line)
+    if batch and 0 < len(_RECORD.findall(line)) <= int(batch["last"]) - int(batch["first"]):
+        return re.sub(r"(?<==)(?!horizon)[-\w]+/| \d+B\b", "", line)
+    return line
+
+
+def _without_deleted_part(line: str, log_start: int) -> str:
+    """If the log starts inside a batch, only kcli compacts the batch's deleted records, which may change its header."""
+    batch = _BATCH.search(line)
+    if not batch or not int(batch["first"]) < log_start <= int(batch["last"]):
+        return line
+    records = [record[0] for record in _RECORD.finditer(line) if int(record["offset"]) >= log_start]
+    return line[: batch.end("last")] + "".join(records)
+
+
+def _without_first_snapshot(result: str) -> str:
+    """At startup, Apache Kafka deletes the producer snapshot of the first segment. kcli keeps it for truncations."""
+    return re.sub(r"^((?:\d+\.index )?(\d+)\.log) \2\.snapshot", r"\1", result, flags=re.MULTILINE)
+
+
+def _without_indexes_of_empty_segments(result: str) -> str:
+    """Apache Kafka creates the indexes of a rolled segment at their first use."""
+    return re.sub(r"\b(\d+)\.(?:time)?index ", lambda name: name[0] * (f"\n{name[1]}.log: " in result), result)
+
+
+def _without_later_aborted_transactions(result: str) -> str:
+    """Apache Kafka may also list aborted transactions that begin after the batches of a response."""
+    last_offset = max((int(batch["last"]) for batch in _BATCH.finditer(result)), default=-1)
+
+    def filter_list(match: re.Match[str]) -> str:
+        entries = re.findall(r"(\w+)@(\d+)", match[0])
+        return f"aborted={[f'{name}@{offset}' for name, offset in entries if int(offset) <= last_offset]}"
+
+    return re.sub(r"aborted=\[.*\]", filter_list, result)
+
+
+def _with_stable_offset_in_log(result: str) -> str:
+    return re.sub(
+        r"(?<=offset=)(\d+)(?= log_start_offset=(\d+))",
+        lambda offsets: str(max(map(int, offsets.groups()))),
+        result,
+    )
