@@ -4,7 +4,6 @@
 """
 
 import contextlib
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kcli.client import admin as admin_client
@@ -12,6 +11,7 @@ from kcli.client.connection import Connection
 from kcli.client.model import LocalNode, Quorum, Topic
 from kcli.cluster import availability, node_settings
 from kcli.errors import Failure, Refused, Unreachable
+from kcli.polling import Polling
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 POLL_S = 0.05
@@ -86,16 +86,14 @@ def wait_until_healthy(
 
     status_command  the command that shows the state of the nodes, for the advice
     """
-    deadline = time.monotonic() + timeout_s
+    polling = Polling(timeout_s, POLL_S, tick=tick)
     committed: int | None = None
     while True:
         reason, committed = unhealthy_reason(nodes, committed)
         if reason is None:
             return
-        if time.monotonic() >= deadline:
+        if not polling.pause():
             raise Failure(
                 f"The cluster is not healthy after {timeout_s} s: {reason}.",
                 f"No further nodes were restarted. Check {status_command} and the logs, or increase --timeout.",
             )
-        tick()
-        time.sleep(POLL_S)

@@ -15,7 +15,7 @@ from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.metadata_sync import sync_unless_partitioned
 from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.nodes import dir_option, read_node
-from kcli.cluster.polling import Obstacle, poll
+from kcli.cluster.obstacles import Obstacle, wait_for
 from kcli.errors import Failure
 from kcli.files.atomic_writes import lock_folder
 from kcli.text.spelling import did_you_mean
@@ -183,7 +183,7 @@ def wait_until_fired(cluster: LocalCluster, rule: Rule, times: int, timeout_s: f
         return fired
 
     goal = "" if times == 1 else f" {times} times"
-    fired = poll(check, f"Fault {rule.id} has not fired{goal}", timeout_s, FIRING_ADVICE)
+    fired = wait_for(check, f"Fault {rule.id} has not fired{goal}", timeout_s, FIRING_ADVICE)
     if rule.effect.for_real:
         _finish_work(cluster, [rule])
     return fired

@@ -1,6 +1,5 @@
 """Let the nodes of a local cluster compact a topic, or apply its retention, now instead of at their next check."""
 
-import time
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -11,6 +10,7 @@ from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.nodes import dir_option
 from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure, Refused, few_of
+from kcli.polling import Polling
 from kcli.text.spelling import did_you_mean
 from kcli_server.model.cluster_folder import APPLY_RETENTION, COMPACT, LED_PARTITIONS
 
@@ -75,16 +75,15 @@ def _offsets_of_leaders(
 ) -> dict[int, OffsetRange]:
     """Waits until running nodes lead all partitions: a leader may just have been killed."""
     arguments = {"topic": topic, "deletes_expired": policy == DELETE_POLICY}
-    deadline = time.monotonic() + timeout_s
+    polling = Polling(timeout_s, POLL_S)
     while True:
         replies = send_waiting_command(cluster, LED_PARTITIONS, arguments, timeout_s).values()
         offsets = {int(index): OffsetRange(*pair) for reply in replies for index, pair in reply.items()}
         leaderless = [f"{topic}-{index}" for index in range(partition_count) if index not in offsets]
         if not leaderless:
             return offsets
-        if time.monotonic() >= deadline:
+        if not polling.pause():
             raise Failure(
                 f"After {timeout_s:g} s, no running node leads {few_of(leaderless)}.",
                 f"See: kcli cluster status{dir_option(cluster)}",
             )
-        time.sleep(POLL_S)

@@ -16,6 +16,7 @@ from typing import Any
 from kcli.cluster.atomic_files import reading, writing
 from kcli.cluster.node_folder import RUNNING, NodeFolder
 from kcli.errors import Failure
+from kcli.polling import Polling
 from kcli_server.model.cluster_folder import COMMAND_SUFFIX, RELOAD, REPLY_SUFFIX, UNFINISHED_SUFFIX
 
 TIMEOUT_S = 30.0
@@ -84,20 +85,16 @@ def _wait_for_replies(
 ) -> dict[int, Any]:
     results = {}
     waiting = list(paths)
-    deadline = time.monotonic() + timeout_s
-    pause_s = FIRST_POLL_S
+    polling = Polling(timeout_s, FIRST_POLL_S, max_interval_s=LONGEST_POLL_S, tick=tick)
     while waiting:
         folder = waiting[0]
         reply = _read_reply(paths[folder] + REPLY_SUFFIX)
         if reply is None and folder.state().status == RUNNING:
-            if time.monotonic() >= deadline:
+            if not polling.pause():
                 raise Failure(
                     f"Node {folder.node} did not confirm the command {name} within {timeout_s:g} s.",
                     f"See its log: {folder.log}",
                 )
-            tick()
-            time.sleep(pause_s)
-            pause_s = min(2 * pause_s, LONGEST_POLL_S)
             continue
         waiting.remove(folder)
         if reply is not None and "error" in reply:

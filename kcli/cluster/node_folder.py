@@ -8,7 +8,6 @@ import fcntl
 import os
 import shutil
 import signal
-import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from typing import NamedTuple
@@ -20,6 +19,7 @@ from kcli.cluster.processes import Process
 from kcli.cluster.properties_file import with_changes
 from kcli.cluster.servers import StartingServer
 from kcli.errors import Failure
+from kcli.polling import Polling
 from kcli_protocol.properties import format_properties
 from kcli_server.model.cluster_folder import BLOCKED_ADDRESSES, COMMANDS
 
@@ -163,9 +163,7 @@ class NodeFolder:
 
     def _wait_until_paused(self, paused: bool) -> bool:
         """Wait until a signal has taken effect. Always True, also if that takes longer than the time-out."""
-        deadline = time.monotonic() + SIGNAL_TIMEOUT_S
-        while (self.state().status == PAUSED) != paused and time.monotonic() < deadline:
-            time.sleep(processes.POLL_S)
+        Polling(SIGNAL_TIMEOUT_S, processes.POLL_S).until(lambda: (self.state().status == PAUSED) == paused)
         return True
 
     def request_stop(self) -> None:

@@ -17,6 +17,7 @@ from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.cluster.status_text import NodeRow
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure
+from kcli.polling import Polling
 
 POLL_S = 0.05
 PORT_RELEASE_S = 2.0  # how long the system may keep a port of a node that has just ended
@@ -87,16 +88,14 @@ def _handle_startup_event(waiting: dict[StartingServer, NodeFolder], progress: P
 
 def _wait_until_responding(folder: NodeFolder, progress: ProgressLine) -> None:
     """Wait for a node that an earlier command has started: it may have had no quorum until now. Raises Failure."""
-    deadline = time.monotonic() + servers.START_TIMEOUT_S
+    polling = Polling(servers.START_TIMEOUT_S, POLL_S, tick=progress.tick)
     node = read_node(folder)
     progress.describe(f"Waiting for node {folder.node} ")
     # A node without a pid runs in another container, where its address may mean something else.
     while (state := folder.state()).status == RUNNING and state.pid is not None and not _responds(folder, node):
         _check_majority(folder)
-        if time.monotonic() >= deadline:
+        if not polling.pause():
             raise Failure(f"Node {folder.node} is running, but is not serving clients.", f"Its log: {folder.log}")
-        progress.tick()
-        time.sleep(POLL_S)
 
 
 def _check_majority(folder: NodeFolder) -> None:
@@ -147,15 +146,14 @@ def kill_nodes(folders: Sequence[NodeFolder]) -> None:
 
 def check_ports(nodes: Sequence[LocalNode], cluster: LocalCluster, patience_s: float = 0) -> None:
     """Wait up to `patience_s` until the ports that the nodes need are free. Raises PortTaken."""
-    deadline = time.monotonic() + patience_s
+    polling = Polling(patience_s, POLL_S)
     for node in nodes:
         while problem := port_conflict(node):
-            if time.monotonic() >= deadline:
+            if not polling.pause():
                 option = "--port" if port_conflict(node._replace(registry_port=None)) else "--schema-registry"
                 raise PortTaken(
                     problem, f"Free it, or choose other ports: kcli cluster up {option} P{dir_option(cluster)}"
                 )
-            time.sleep(POLL_S)
 
 
 def _cluster_of(folder: NodeFolder) -> LocalCluster:

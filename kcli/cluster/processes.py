@@ -9,13 +9,13 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 from kcli.cluster.atomic_files import writing
 from kcli.errors import Failure
+from kcli.polling import Polling
 
 POLL_S = 0.02
 PROCESS_LIMIT = "The limit comes from ulimit -u, or from the container's pids limit."
@@ -207,13 +207,7 @@ def terminating_signal(process: Process) -> str | None:
 
 def wait_for_exit(process: Process, timeout_s: float, tick: Callable[[], None] = lambda: None) -> bool:
     """Returns False if the process still runs after `timeout_s`. `tick` is called now and then."""
-    deadline = time.monotonic() + timeout_s
-    while process_status(process) is not None:
-        if time.monotonic() >= deadline:
-            return False
-        tick()
-        time.sleep(POLL_S)
-    return True
+    return Polling(timeout_s, POLL_S, tick=tick).until(lambda: process_status(process) is None)
 
 
 class _ProcessInfo(NamedTuple):

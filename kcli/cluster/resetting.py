@@ -1,7 +1,6 @@
 """Make a local cluster what it was when it was new, without restarting the nodes that run."""
 
 import os
-import time
 from collections.abc import Iterator
 
 from kcli.access.scram_credentials import new_credential
@@ -14,6 +13,7 @@ from kcli.cluster.node_commands import TIMEOUT_S, check_channels, send_command
 from kcli.cluster.node_folder import PAUSED
 from kcli.cluster.security_settings import MECHANISM, NODE
 from kcli.errors import Failure
+from kcli.polling import Polling
 from kcli.waits import Wait
 from kcli_security import scram
 from kcli_server.model.cluster_folder import FINISH_RESET, RESET_METADATA
@@ -48,17 +48,17 @@ def _end_faults(cluster: LocalCluster) -> list[int]:
 
 def _reset_metadata(cluster: LocalCluster, timeout_s: float) -> None:
     """Only the active controller does it, and after a fault there may be none for a moment."""
-    folders, deadline = cluster.folders(), time.monotonic() + timeout_s
+    folders = cluster.folders()
+    polling = Polling(timeout_s, POLL_S)
     kept_users = [NODE] if local.read_node(folders[0]).login else []
     arguments = {"kept_users": kept_users, "credentials": [*_first_credentials(cluster)]}
     with Wait("an active controller"):
         while not any(send_command(folders, RESET_METADATA, arguments, timeout_s=timeout_s).values()):
-            if time.monotonic() >= deadline:
+            if not polling.pause():
                 raise Failure(
                     f"The cluster has no active controller after {timeout_s:g} s, so it has not been reset.",
                     f"See: kcli cluster status{local.dir_option(cluster)}",
                 )
-            time.sleep(POLL_S)
 
 
 def _first_credentials(cluster: LocalCluster) -> Iterator[dict[str, str]]:

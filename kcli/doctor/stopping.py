@@ -4,7 +4,6 @@
 """
 
 import math
-import time
 from collections.abc import Callable, Collection, Sequence, Set
 from typing import NamedTuple
 
@@ -20,6 +19,7 @@ from kcli.doctor.model import Snapshot
 from kcli.doctor.queries import NO_CONTROLLER_ERRORS
 from kcli.doctor.snapshot import TIMEOUTS, take_snapshot
 from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.polling import Polling
 from kcli.printing import print_message
 from kcli.text import spelling
 from kcli.waits import Wait
@@ -48,7 +48,7 @@ def wait_for_stop(
     should_wait  whether the harm of a forecast is worth waiting for; the user is told of it
     Raises Failure if a part of the cluster's state is unknown: then neither answer would be true.
     """
-    deadline = time.monotonic() + (math.inf if timeout_s is None else timeout_s)
+    polling = Polling(math.inf if timeout_s is None else timeout_s, POLL_S)
     printed_summary = None
     while True:
         snapshot = take_snapshot(options.admin_factory(), connection, (plan.BROKERS, plan.TOPICS, plan.QUORUM))
@@ -56,12 +56,12 @@ def wait_for_stop(
         forecast = Forecast(_predict(snapshot, ids, racks, dead_voters), snapshot)
         if forecast.outage.is_harmless:
             _require_visible_topics(connection, forecast)
-        if forecast.outage.is_harmless or not should_wait(forecast) or time.monotonic() >= deadline:
+        if forecast.outage.is_harmless or not should_wait(forecast) or polling.has_timed_out():
             return forecast
         if (summary := outage_text.summary(forecast.outage)) != printed_summary:
             print_message(f"Waiting, because {summary}.")
             printed_summary = summary
-        time.sleep(POLL_S)
+        polling.pause()
 
 
 def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int], timeout_s: int) -> None:
@@ -124,10 +124,9 @@ def _watch_quorum(connection: Connection, snapshot: Snapshot, stopped: Collectio
     unwatched = {*stopped, *(broker.id for broker in snapshot.brokers)}
     if not silent_voters(quorums) - unwatched:
         return snapshot, set()
-    deadline = time.monotonic() + UNRELIABLE_VOTER_MS / 1000
+    polling = Polling(UNRELIABLE_VOTER_MS / 1000, QUORUM_POLL_S)
     with _open_admin(connection, snapshot) as admin, Wait("all voters to fetch from the quorum's leader"):
-        while (silent := silent_voters(quorums) - unwatched) and time.monotonic() < deadline:
-            time.sleep(QUORUM_POLL_S)
+        while (silent := silent_voters(quorums) - unwatched) and polling.pause():
             try:
                 quorums.append(admin.describe_quorum())
             except Refused as refused:

@@ -7,9 +7,9 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.obstacles import Obstacle, wait_for
 from kcli.cluster.own_client import connect_to_running
 from kcli.cluster.partition_progress import end_offsets, finished_offsets
-from kcli.cluster.polling import Obstacle, poll
 from kcli.errors import Failure, Refused, few_of
 from kcli.groups.plan import waiting as plan
 from kcli.groups.plan.waiting import GroupState, LogEntry
@@ -44,7 +44,7 @@ def wait_for_group(cluster: LocalCluster, group: str, members: int | None, timeo
 
     goal = "stable" if members is None else f"stable with {count_of(members, 'member')}" if members else "empty"
     with connect_to_running(cluster, TIMEOUTS) as admin:
-        return poll(check, f"Group '{group}' is not {goal}", timeout_s, POLLING_ADVICE)
+        return wait_for(check, f"Group '{group}' is not {goal}", timeout_s, POLLING_ADVICE)
 
 
 def wait_until_consumed(
@@ -57,7 +57,7 @@ def wait_until_consumed(
     """
     with connect_to_running(cluster, TIMEOUTS) as admin:
         consumption = _Consumption(cluster, admin, group, topics)
-        return poll(consumption.check, f"Group '{group}' has not consumed all records", timeout_s, POLLING_ADVICE)
+        return wait_for(consumption.check, f"Group '{group}' has not consumed all records", timeout_s, POLLING_ADVICE)
 
 
 def _describe(admin: Admin, group: str) -> GroupState:

@@ -2,7 +2,6 @@
 
 import os
 import sys
-import time
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple
@@ -24,6 +23,7 @@ from kcli.manifests.notation import names
 from kcli.manifests.plan import diff, pruning
 from kcli.manifests.plan.pruning import Login
 from kcli.manifests.plan.undo import NOT_RESTORED
+from kcli.polling import Polling
 from kcli.printing import is_text_output, print_message
 from kcli.reassignments.apply_options import ApplyOptions
 from kcli.report import Report
@@ -95,12 +95,11 @@ def _login_of_brokers(admin: Admin, plan: Plan) -> Login:
 
 def validated(admin: Admin, make_plan: Callable[[], Plan]) -> Plan:
     """A plan with all that the cluster would refuse. A request of a run that was killed may still be on its way."""
-    deadline = time.monotonic() + OUTDATED_S
+    polling = Polling(OUTDATED_S, RETRY_S)
     while True:
         plan, is_outdated = preview.with_validation(admin, make_plan())
-        if not is_outdated or time.monotonic() >= deadline:
+        if not is_outdated or not polling.pause():
             return plan
-        time.sleep(RETRY_S)
 
 
 class Job(NamedTuple):

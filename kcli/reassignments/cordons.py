@@ -1,7 +1,6 @@
 """Cordon what a plan drains, so that no new partition is placed there, and remove that cordon when the drain ends."""
 
 import contextlib
-import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -12,6 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, SettingChange, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, CORDONED_LOG_DIRS, Cordons
 from kcli.errors import Failure, Refused, Unreachable, few_of
+from kcli.polling import Polling
 from kcli.printing import print_message
 from kcli.reassignments import queries
 
@@ -151,9 +151,7 @@ def without_cordons(admin: Admin, directories: Collection[tuple[int, str]]) -> I
 
 def _lift(admin: Admin, change: CordonChange) -> None:
     _set_cordons(admin, change)
-    deadline = time.monotonic() + LIFT_TIMEOUT_S
-    while _is_still_cordoned(admin, change) and time.monotonic() < deadline:
-        time.sleep(LIFT_POLL_S)
+    Polling(LIFT_TIMEOUT_S, LIFT_POLL_S).until(lambda: not _is_still_cordoned(admin, change))
 
 
 def _is_still_cordoned(admin: Admin, change: CordonChange) -> bool:
@@ -168,12 +166,12 @@ def reassign_after_lift(
 ) -> dict[TopicPartition, Refused | None]:
     """Submit reassignments, and repeat those that the controller refuses because it still knows a lifted cordon."""
     responses = dict(admin.alter_partition_reassignments(targets))
-    deadline = time.monotonic() + LIFT_TIMEOUT_S
-    while time.monotonic() < deadline:
+    polling = Polling(LIFT_TIMEOUT_S, LIFT_POLL_S)
+    while not polling.has_timed_out():
         early = {key: targets[key] for key, refusal in responses.items() if refusal and "cordoned" in refusal.message}
         if not early:
             break
-        time.sleep(LIFT_POLL_S)
+        polling.pause()
         responses |= admin.alter_partition_reassignments(early)
     return responses
 

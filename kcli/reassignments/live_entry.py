@@ -5,7 +5,6 @@ A run holds a shared lock on a file beside its entry. The system releases the lo
 
 import fcntl
 import os
-import time
 from collections.abc import Collection
 from contextlib import suppress
 
@@ -14,6 +13,7 @@ from kcli.changes.journal import entry_order, entry_path
 from kcli.client.model.moves import RecordedReassignment
 from kcli.errors import Failure
 from kcli.files.atomic_writes import OWNER_ONLY
+from kcli.polling import Polling
 from kcli.reassignments import journal, policy
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.plan.throttle_claims import Claims
@@ -97,9 +97,7 @@ def request_stop(entry_ids: Collection[str]) -> None:
 def stop_runs(entry_ids: Collection[str]) -> None:
     """Like `request_stop`, and wait until the runs have ended."""
     request_stop(entry_ids)
-    deadline = time.monotonic() + STOP_TIMEOUT_S
-    while any(map(is_running, entry_ids)) and time.monotonic() < deadline:
-        time.sleep(STOP_POLL_S)
+    Polling(STOP_TIMEOUT_S, STOP_POLL_S).until(lambda: not any(map(is_running, entry_ids)))
 
 
 def _lock_path(entry_id: str) -> str:

@@ -1,11 +1,11 @@
 """Move replicas to other log directories of their brokers."""
 
-import time
 from collections.abc import Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReplicaKey
 from kcli.errors import Failure, Refused
+from kcli.polling import Polling
 from kcli.printing import print_result
 from kcli.reassignments import cordons, queries, render
 from kcli.reassignments.output import PlainFailure
@@ -40,7 +40,7 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
     Raises PlainFailure: some moves have not started in time; Failure: a broker refuses.
     """
     pending = dict(moves)
-    deadline = time.monotonic() + timeout_ms / 1000
+    polling = Polling(timeout_ms / 1000, RETRY_S)
     while True:
         started = {}
         for broker in sorted({replica.broker for replica in pending}):
@@ -56,9 +56,8 @@ def move_log_dirs(admin: Admin, moves: Mapping[ReplicaKey, str], timeout_ms: int
         pending = {key: path for key, path in pending.items() if key not in started}
         if not pending:
             return
-        if time.monotonic() >= deadline:
+        if not polling.pause():
             raise PlainFailure(render.log_dir_moves_timed_out([*pending]))
-        time.sleep(RETRY_S)
 
 
 def cancel_log_dir_moves(

@@ -2,7 +2,6 @@
 
 import json
 import math
-import time
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Any
@@ -17,6 +16,7 @@ from kcli.command_line import argparse4j, options
 from kcli.commands.cluster.cluster_folder import cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
 from kcli.errors import FAILED, SUCCESS, Failure, Usage
+from kcli.polling import Polling
 from kcli.printing import print_message, print_result
 from kcli.report import printable_json
 
@@ -90,9 +90,9 @@ def _watch(recording: Recording, duration_s: float, signals: Sequence[int]) -> I
 
     The first gap among them is reported.
     """
-    deadline = time.monotonic() + duration_s
+    polling = Polling(duration_s, POLL_S)
     while True:
-        is_over = bool(signals) or time.monotonic() >= deadline
+        is_over = bool(signals) or polling.has_timed_out()
         had_gaps = recording.has_gaps
         recorded = recording.take()
         if recording.has_gaps and not had_gaps:
@@ -105,7 +105,7 @@ def _watch(recording: Recording, duration_s: float, signals: Sequence[int]) -> I
             return
         if not recording.is_running:
             raise Failure("The cluster has been removed.")
-        time.sleep(POLL_S)
+        polling.pause()
 
 
 def _json_line(recorded: RecordedRequest) -> str:

@@ -1,6 +1,5 @@
 """kcli hosts remove: take a host out of the cluster, also one that is lost."""
 
-import time
 from collections.abc import Sequence
 
 import click
@@ -20,6 +19,7 @@ from kcli.commands.hosts.plan.description import choose_hosts, parse_description
 from kcli.commands.hosts.plan.membership import remove_host
 from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import Failure, Refused, few_of
+from kcli.polling import Polling
 from kcli.reassignments import cordons
 from kcli.report import Report
 from kcli.waits import Wait
@@ -125,17 +125,17 @@ def _recreate_partitions(cluster: HostsCluster, topics: Sequence[Topic]) -> None
 
     Raises Failure: a partition gets no leader.
     """
-    deadline = time.monotonic() + LEADER_S
+    polling = Polling(LEADER_S, POLL_S)
     names = [topic.name for topic in topics]
     with admin_client.connect(connection(cluster)) as admin:
         replicas = lost_partitions.new_replicas(topics, [broker.id for broker in admin.describe_cluster().brokers])
         admin.alter_partition_reassignments(replicas)
         with Wait("the partitions to get leaders"):
             while leaderless := lost_partitions.leaderless(admin.describe_topics(names), replicas):
-                if time.monotonic() >= deadline:
+                if polling.has_timed_out():
                     raise Failure(f"{few_of(leaderless)}: no leader after {LEADER_S:.0f} s.")
                 admin.elect_leaders("UNCLEAN", replicas)
-                time.sleep(POLL_S)
+                polling.pause()
 
 
 def _unregister(cluster: HostsCluster, host: Host) -> None:

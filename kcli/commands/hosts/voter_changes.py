@@ -1,6 +1,5 @@
 """Change the controllers of a running cluster."""
 
-import time
 from collections.abc import Sequence
 
 from kcli.client import admin as admin_client
@@ -10,6 +9,7 @@ from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.model import HostsCluster, VoterChanges
 from kcli.commands.hosts.plan import voters
 from kcli.errors import Failure
+from kcli.polling import Polling
 from kcli.waits import Wait
 
 DISCOVERY_S = 30.0  # how long controllers may take to find one another
@@ -21,7 +21,7 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
 
     Raises Failure: a controller is offline, since all of them have to take part in that; or one is too old.
     """
-    deadline = time.monotonic() + DISCOVERY_S
+    polling = Polling(DISCOVERY_S, POLL_S)
     with admin_client.connect(connection(cluster)) as admin:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
         while levels.get(voters.KRAFT_VERSION, 0) < voters.DYNAMIC:
@@ -37,12 +37,12 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
                     "Start it or, if its host is permanently lost, give another machine its name and run kcli hosts "
                     "up. See docs/guides/hosts.md, 'Replace a failed host'",
                 )
-            if time.monotonic() >= deadline:
+            # A new active controller may not know yet what the others support.
+            if not polling.pause():
                 raise Failure(
                     f"The controllers of cluster {cluster.id} cannot be changed: {refused.message}",
                     "That requires kcli's server, or Apache Kafka 4.1 or later.",
                 )
-            time.sleep(POLL_S)  # a new active controller may not know yet what the others support
 
 
 def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
@@ -52,19 +52,18 @@ def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
     Raises Failure: a new controller has not found the others.
     """
     quorum = cluster_health.describe_quorum(nodes)
-    deadline = time.monotonic() + DISCOVERY_S
+    polling = Polling(DISCOVERY_S, POLL_S)
     changes = voters.plan_voter_changes(cluster, quorum)
     if quorum is None or changes == VoterChanges():
         return False
     with Wait("the controllers to discover the new nodes"):
         while quorum is None or not {replica.id for replica in quorum.observers}.issuperset(changes.joining):
-            if time.monotonic() >= deadline:
+            if not polling.pause():
                 raise Failure(
                     f"The controllers did not discover node {changes.joining[0]} within {DISCOVERY_S:.0f} s.",
                     "Check its log, then retry:",
                     command=("hosts", "up"),
                 )
-            time.sleep(POLL_S)
             quorum = cluster_health.describe_quorum(nodes)
     new_disks = {replica.id: replica.directory_id for replica in quorum.observers}
     old_disks = {replica.id: replica.directory_id for replica in quorum.voters}

@@ -18,6 +18,7 @@ from kcli.command_line.options import LONG, Given
 from kcli.commands.jmx import render
 from kcli.errors import SUCCESS, Failure, Refused, Unreachable, Usage
 from kcli.perf.java_dates import format_local_time
+from kcli.polling import Polling
 from kcli.printing import print_message, print_result
 
 EXAMPLES = """
@@ -145,9 +146,9 @@ def _query(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
 
 def _wait_for_all(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
     """Query until each name has an object, for WAIT_TIMEOUT_S at most."""
-    deadline_s = time.monotonic() + WAIT_TIMEOUT_S
+    polling = Polling(WAIT_TIMEOUT_S, RETRY_INTERVAL_S)
     while True:
-        is_late = time.monotonic() >= deadline_s
+        is_late = polling.has_timed_out()
         try:
             beans_by_name = [_query(address, (name,)) for name in names]
             if all(beans_by_name) or is_late:
@@ -155,4 +156,4 @@ def _wait_for_all(address: plan.JmxAddress, names: tuple[str, ...]) -> Beans:
         except Unreachable:
             if is_late:
                 raise
-        time.sleep(RETRY_INTERVAL_S)
+        polling.pause()

@@ -1,5 +1,6 @@
 """--verify and --list: how far reassignments have progressed."""
 
+import math
 import time
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -9,6 +10,7 @@ from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
 from kcli.commands.reassign_partitions.progress import MovesProgress
 from kcli.errors import FAILED, SUCCESS
+from kcli.polling import Polling
 from kcli.printing import print_message, print_result
 from kcli.reassignments import queries, render, render_runs
 from kcli.reassignments.output import ProgressBar
@@ -128,15 +130,14 @@ def _status(admin: Admin, plan: ReassignmentPlan) -> PlanStatus:
 
 
 def _wait(admin: Admin, plan: ReassignmentPlan, timeout_ms: int | None) -> PlanStatus:
-    deadline = None if timeout_ms is None else time.monotonic() + timeout_ms / 1000
+    polling = Polling(math.inf if timeout_ms is None else timeout_ms / 1000, POLL_S)
     partitions = {target.key for target in plan.targets}
     progress = MovesProgress(admin, partitions)
     with ProgressBar() as bar:
         while (status := _status(admin, plan)).is_moving:
             _show_progress(bar, progress, [move for move in status.moves if move.key in partitions])
-            if deadline is not None and time.monotonic() >= deadline:
+            if not polling.pause():
                 break
-            time.sleep(POLL_S)
     return status
 
 

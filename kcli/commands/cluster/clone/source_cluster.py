@@ -1,6 +1,5 @@
 """What a run asks the source about its topics and groups. Nothing here changes the source."""
 
-import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
@@ -11,6 +10,7 @@ from kcli.client.model.groups import CommittedOffset
 from kcli.commands.cluster.clone import plan
 from kcli.commands.cluster.clone.plan import Clone, Request
 from kcli.errors import Failure, Refused, few_of
+from kcli.polling import Polling
 from kcli.records.ranges.source import RangeSource
 from kcli.text.spelling import did_you_mean
 from kcli.waits import Wait
@@ -57,14 +57,13 @@ def select(admin: Admin, ranges: RangeSource, clone: Clone, request: Request) ->
 
 
 def _describe_after_elections(admin: Admin, names: Sequence[str]) -> Sequence[Topic]:
-    deadline_s = time.monotonic() + ELECTION_WAIT_S
+    polling = Polling(ELECTION_WAIT_S, RETRY_S)
     with Wait("the partitions of the source to get leaders"):
         while True:
             topics = admin.describe_topics(names)
             has_leaders = all(partition.leader is not None for topic in topics for partition in topic.partitions)
-            if has_leaders or time.monotonic() >= deadline_s:
+            if has_leaders or not polling.pause():
                 return topics
-            time.sleep(RETRY_S)
 
 
 def _committed_offsets(admin: Admin, groups: Sequence[str]) -> GroupOffsets:

@@ -7,7 +7,6 @@ retention empties a topic that a killed search has left behind.
 
 import re
 import secrets
-import time
 from collections.abc import Callable
 from typing import Self
 
@@ -18,6 +17,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
 from kcli.errors import Failure, Refused
 from kcli.perf.disk_check import describe_disks, topic_storage
+from kcli.polling import Polling
 from kcli.text.units import format_size
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -70,7 +70,7 @@ class SearchTopic:
         self.lost_brokers: set[int] = set()
         self._own_names: list[str] = []
         self._stored_bytes = 0.0
-        self._freed_by_s = 0.0
+        self._freeing = Polling(0, LOOK_S)
         if name is None:
             self.partitions = partitions or PARTITIONS_PER_BROKER * len(self.brokers)
             self._template = NewTopic(
@@ -158,17 +158,17 @@ class SearchTopic:
         if self.is_own and self._stored_bytes and (self._stored_bytes >= REPLACED_BYTES or not fits()):
             self._delete(self._admin)
             self._stored_bytes = 0.0
-            self._freed_by_s = time.monotonic() + FREEING_S
+            self._freeing = Polling(FREEING_S, LOOK_S)
             self._create()
         while not fits():
-            if time.monotonic() >= self._freed_by_s:
+            if self._freeing.has_timed_out():
                 raise Failure(
                     f"The next step would write {format_size(int(size * self.replication_factor))} with all replicas, "
                     "which could take more than half of the free space of a broker's disk",
                     "Free some space, or use a shorter --duration and --step-duration.",
                 )
             on_wait()
-            time.sleep(LOOK_S)
+            self._freeing.pause()
         self._stored_bytes += size * self.replication_factor
 
     def _create(self) -> None:

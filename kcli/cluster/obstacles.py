@@ -1,12 +1,12 @@
 """Repeat a check of a local cluster until it succeeds. At the timeout, say what was in the way."""
 
 import sys
-import time
 from collections.abc import Callable
 from typing import TypeVar
 
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, Refused, Unreachable
+from kcli.polling import Polling
 from kcli.printing import print_message
 
 V = TypeVar("V")
@@ -23,31 +23,31 @@ class Obstacle(Exception):
     """The wait is not over; the text says what the state is."""
 
 
-def poll(check: Callable[[], V], problem: str, timeout_s: float, advice: str) -> V:
+def wait_for(check: Callable[[], V], problem: str, timeout_s: float, advice: str) -> V:
     """Repeat a check until it returns. Errors of the cluster are obstacles, too: a node may just have been killed.
 
     advice  for a timeout after an Obstacle
     """
-    deadline = time.monotonic() + timeout_s
-    pause_s = FIRST_POLL_S
+    polling = Polling(timeout_s, FIRST_POLL_S, max_interval_s=LONGEST_POLL_S)
     # This is no reason to fail at once: the client may run in another thread or process.
     blocks_loop = _has_running_loop()
+    should_warn = blocks_loop
     with ProgressLine() as progress:
         while True:
             try:
                 return check()
             except (Obstacle, Refused, Unreachable) as error:
-                if time.monotonic() >= deadline:
+                if polling.has_timed_out():
                     message = f"{problem} after {timeout_s:g} s: {str(error).rstrip('.')}."
                     if blocks_loop:
                         raise Failure(f"{message}\n{BLOCKED_LOOP}") from None
                     raise Failure(message, advice if isinstance(error, Obstacle) else error.advice) from None
                 if progress.is_due():
                     progress.show(f"{problem}: {error}")
-            if blocks_loop and pause_s == FIRST_POLL_S:
+            if should_warn:
                 print_message(BLOCKED_LOOP)
-            time.sleep(pause_s)
-            pause_s = min(2 * pause_s, LONGEST_POLL_S)
+                should_warn = False
+            polling.pause()
 
 
 def _has_running_loop() -> bool:
