@@ -178,7 +178,15 @@ def plan_rule(
         _check_requests(selector, effect)
     default_probability = random_faults.DEFAULT_PROBABILITY if random else 1.0
     seed = (any_seed if is_seeded else 0) if seed is None else seed
-    return Rule(selector, effect, random, times, skip, probability or default_probability, seed)
+    return Rule(
+        selector,
+        effect,
+        random=random,
+        times=times,
+        skip=skip,
+        probability=probability or default_probability,
+        seed=seed,
+    )
 
 
 def _check_random(selector: Selector, effect: Effect, *, is_counted: bool) -> None:

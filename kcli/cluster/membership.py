@@ -53,7 +53,7 @@ def create_cluster(
     settings = [
         node_settings.server_properties(nodes, node, cluster.folder(node.id).data, common_settings) for node in nodes
     ]
-    _create_nodes(cluster, nodes, settings, new_id(), config, credentials)
+    _create_nodes(cluster, nodes, settings=settings, cluster_id=new_id(), config=config, credentials=credentials)
     if secure:
         for user in (ADMIN, USER):
             cluster.write_client_properties(user, client_properties(secrets.authority, user, secrets.passwords[user]))

@@ -177,12 +177,12 @@ def _task(request: ConsumerPerfRequest, records: int, settings: Mapping[str, str
     return consumer_run.ConsumerTask(
         selection,
         records,
-        request.shared.timeout,
-        request.shared.reporting_interval,
-        request.from_latest,
-        group,
-        request.count_only,
-        request.shared.limits.duration_ms,
+        timeout_ms=request.shared.timeout,
+        interval_ms=request.shared.reporting_interval,
+        from_latest=request.from_latest,
+        group=group,
+        count_only=request.count_only,
+        duration_ms=request.shared.limits.duration_ms,
     )
 
 
@@ -236,4 +236,4 @@ def _report(run: consumer_run.ConsumerResult, request: ConsumerPerfRequest, conn
     failed = perf_consumers.is_incomplete(request.shared, run.records, run.elapsed_ms)
     checks = request.shared.limits.check(run.waits, run.records, run.bytes, run.elapsed_ms)
     notice = perf_consumers.idle_notice(request.shared, run.last_record_ms, run.elapsed_ms)
-    return with_checks(Report(text, data, failures, failed, code, notice), checks)
+    return with_checks(Report(text, data, failures=failures, failed=failed, exit_code=code, advice=notice), checks)

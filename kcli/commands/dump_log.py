@@ -169,7 +169,9 @@ def _dump(path: str, request: DumpRequest, findings: IndexFindings, add_line: Ad
             _dump_log(path, request, findings, add_line)
         case ".index":
             size = _number("max-message-size", request.max_message_size, MAX_MESSAGE_BYTES)
-            index_dumps.dump_offset_index(path, _base(name), mode, size, add_line, findings)
+            index_dumps.dump_offset_index(
+                path, base=_base(name), mode=mode, max_message_size=size, add_line=add_line, findings=findings
+            )
         case ".timeindex":
             index_dumps.dump_time_index(path, _base(name), mode, add_line, findings)
         case ".txnindex":

@@ -162,4 +162,4 @@ def _report(
     failed = perf_consumers.is_incomplete(request.shared, records, run.elapsed_ms)
     checks = request.shared.limits.check(run.waits, records, size, run.elapsed_ms)
     notice = perf_consumers.idle_notice(request.shared, run.last_record_ms, run.elapsed_ms)
-    return with_checks(Report(text, data, failures, failed, code, notice), checks)
+    return with_checks(Report(text, data, failures=failures, failed=failed, exit_code=code, advice=notice), checks)

@@ -202,7 +202,11 @@ class _ProducerRun:
     def _on_failed(self, failed: FailedRecords) -> None:
         time_ms = wall_clock_ms()
         for key, value, reason in failed.records:
-            self._lines.append(render.not_sent(time_ms, failed.topic, key, value, failed.error, reason))
+            self._lines.append(
+                render.not_sent(
+                    timestamp_ms=time_ms, topic=failed.topic, key=key, value=value, error=failed.error, why=reason
+                )
+            )
         self._write_lines()
 
     def _write_lines(self, *lines: bytes) -> None:

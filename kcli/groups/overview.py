@@ -85,7 +85,14 @@ def _as_group(group: StreamsGroup) -> Group:
         GroupMember(member.id, None, member.client_id, member.host, group.partitions(member))
         for member in group.members
     )
-    return Group(group.id, STREAMS_TYPE, group.state, group.assignor or "", members, group.coordinator)
+    return Group(
+        id=group.id,
+        type=STREAMS_TYPE,
+        state=group.state,
+        assignor=group.assignor or "",
+        members=members,
+        coordinator=group.coordinator,
+    )
 
 
 def _partitions(admin: Admin, group: Group, failed: lookup.Failed) -> list[PartitionRow]:

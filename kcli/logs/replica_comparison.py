@@ -72,7 +72,14 @@ def compare_replicas(first_replica: Sequence[Segment], second_replica: Sequence[
                 start,
                 same_until,
                 ends,
-                Difference(offset, files, positions, field, values, (first[1].is_sound, second[1].is_sound)),
+                Difference(
+                    offset,
+                    files,
+                    positions=positions,
+                    field=field,
+                    values=values,
+                    sound=(first[1].is_sound, second[1].is_sound),
+                ),
             )
         same_until = first[1].last_offset + 1
     return Comparison(start, same_until, ends, None)

@@ -67,7 +67,7 @@ class Poller:
         committed = _successful(admin.list_group_offsets(list(groups)) if groups else {}, failed)
         clock_ms = _clock_ms()
         ends = _offsets(admin, led, LATEST, failed)
-        self._refresh_slow_values(admin, topics, led, ends, clock_ms, failed)
+        self._refresh_slow_values(admin, topics, partitions=led, ends=ends, clock_ms=clock_ms, failed=failed)
         quorum, quorum_unavailable = _quorum(admin)
         moves = _moves(admin)
         disks, sizes, copied = _disks(admin, [broker.id for broker in live_brokers], topics, moves or (), failed)

@@ -143,7 +143,7 @@ def _topic_rates(topic: Topic, before: Poll | None, after: Poll, cluster_traffic
         counted = (cluster_traffic.bytes_in.get(topic.name, 0.0), cluster_traffic.bytes_out.get(topic.name, 0.0))
         return TopicRates(topic.name, records, size, records_in, *counted)
     estimate = None if records_in is None else _estimate_bytes(records_in, records, size)
-    return TopicRates(topic.name, records, size, records_in, estimate, None)
+    return TopicRates(topic.name, records, size=size, records_in=records_in, bytes_in=estimate, bytes_out=None)
 
 
 def _estimate_bytes(records_per_second: float, records: float | None, size: float | None) -> float | None:

@@ -63,7 +63,14 @@ class TopicStorage(NamedTuple):
         retention = (settings.get(name) if "delete" in policy else None for name in ("retention.bytes", "retention.ms"))
         retention_bytes, retention_ms = (int(value or -1) for value in retention)
         segment_bytes = int(settings.get("segment.bytes") or 0)
-        return cls(partitions, replication_factor, retention_bytes, retention_ms, segment_bytes, "compact" in policy)
+        return cls(
+            partitions,
+            replication_factor,
+            retention_bytes=retention_bytes,
+            retention_ms=retention_ms,
+            segment_bytes=segment_bytes,
+            is_compacted="compact" in policy,
+        )
 
     def peak_bytes(self, size: float, bytes_per_s: float, check_ms: int) -> float:
         """The most that all replicas hold while `size` bytes are written.

@@ -37,14 +37,14 @@ def _constants() -> _Constants:
     modulus = 2 * _LETTERS  # the lowest bit of a draw does not count
     remainders = (bytes((value << shift) % modulus for value in range(256)) for shift in range(0, 32, 8))
     return _Constants(
-        ones,
-        ones * _MASK,
-        ones * (_MASK >> 33),
-        ones * (_MASK >> 28),
-        int.from_bytes(steps, "little"),
-        ones * (BLOCK * _GAMMA & _MASK),
-        tuple(remainders),
-        bytes(ord("A") + total % modulus // 2 for total in range(256)),
+        ones=ones,
+        low_halves=ones * _MASK,
+        first_shifted=ones * (_MASK >> 33),
+        second_shifted=ones * (_MASK >> 28),
+        steps=int.from_bytes(steps, "little"),
+        next_block=ones * (BLOCK * _GAMMA & _MASK),
+        remainders=tuple(remainders),
+        letters=bytes(ord("A") + total % modulus // 2 for total in range(256)),
     )
 
 

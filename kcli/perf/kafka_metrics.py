@@ -196,7 +196,9 @@ def _all(
         for group_by_kind in groups:
             if kind in group_by_kind:
                 group, group_metrics = group_by_kind[kind]
-                metrics |= _group(group, tags, scope, group_metrics, counted, elapsed_ms)
+                metrics |= _group(
+                    group, tags, scope=scope, metrics=group_metrics, counted=counted, elapsed_ms=elapsed_ms
+                )
     metrics[f"kafka-metrics-count:count:{{{client_tag}}}"] = float(len(metrics) + 1)
     return metrics
 

@@ -200,18 +200,18 @@ def merge_results(runs: Sequence[ProducerResult]) -> ProducerResult:
             latencies.join(run.latencies_from_due)
             runs[0].steady_from_due.join(run.steady_from_due)
     return ProducerResult(
-        _merge_stats([run.stats for run in runs]),
-        max(run.elapsed_ms for run in runs),
-        _merge_stats(steady) if steady else None,
-        max(run.steady_elapsed_ms for run in runs),
-        latencies,
-        runs[0].steady_from_due,
-        sum(run.sent for run in runs),
-        sum(run.failed for run in runs),
-        min(run.started_ms for run in runs),
-        measurements,
-        next((run.stopped for run in runs if run.stopped), None),
-        sum(run.batch_bytes for run in runs),
+        stats=_merge_stats([run.stats for run in runs]),
+        elapsed_ms=max(run.elapsed_ms for run in runs),
+        steady=_merge_stats(steady) if steady else None,
+        steady_elapsed_ms=max(run.steady_elapsed_ms for run in runs),
+        latencies_from_due=latencies,
+        steady_from_due=runs[0].steady_from_due,
+        sent=sum(run.sent for run in runs),
+        failed=sum(run.failed for run in runs),
+        started_ms=min(run.started_ms for run in runs),
+        measurements=measurements,
+        stopped=next((run.stopped for run in runs if run.stopped), None),
+        batch_bytes=sum(run.batch_bytes for run in runs),
     )
 
 

@@ -110,7 +110,13 @@ class ProduceAndConsumeRun:
             end_ms = self._network.now_ms()
             self._stats.close(end_ms)
         return ProduceAndConsumeResult(
-            self._stats, self._read, end_ms - self._stats.start_ms, self._sent, self._failed, self._foreign, stopped
+            written=self._stats,
+            read=self._read,
+            elapsed_ms=end_ms - self._stats.start_ms,
+            sent=self._sent,
+            failed=self._failed,
+            foreign=self._foreign,
+            stopped=stopped,
         )
 
     def _produce_and_consume(

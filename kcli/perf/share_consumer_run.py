@@ -115,7 +115,13 @@ class ShareConsumerRun:
         for consumer_waits in self._waits:
             waits.join(consumer_waits)
         return ShareConsumersResult(
-            results, elapsed, self._timed_out, started_ms, stopped or self._failure, waits, self._last_record_ms
+            consumers=results,
+            elapsed_ms=elapsed,
+            timed_out=self._timed_out,
+            started_ms=started_ms,
+            stopped=stopped or self._failure,
+            waits=waits,
+            last_record_ms=self._last_record_ms,
         )
 
     def _run_consumer(self, index: int) -> None:
@@ -167,12 +173,12 @@ class ShareConsumerRun:
             if deliveries and now_ms - window_start_ms >= task.interval_ms:
                 records = self._records[index]
                 window = StatsWindow(
-                    window_start_ms - start_ms,
-                    now_ms - window_start_ms,
-                    records - last_window[0],
-                    bytes_read - last_window[1],
-                    0.0,
-                    0.0,
+                    start_ms=window_start_ms - start_ms,
+                    elapsed_ms=now_ms - window_start_ms,
+                    records=records - last_window[0],
+                    bytes=bytes_read - last_window[1],
+                    total_ms=0.0,
+                    max_ms=0.0,
                 )
                 self._on_window(index, window, records, bytes_read)
                 window_start_ms = now_ms

@@ -32,7 +32,15 @@ def new_entry(
     """An entry that has no id until it is saved."""
     plan = tuple(targets)
     ids = {topic: topic_ids[topic] for topic in sorted({target.topic for target in plan})}
-    return RecordedReassignment("", cluster_id, journal.timestamp(), plan, tuple(former), action, topic_ids=ids)
+    return RecordedReassignment(
+        id="",
+        cluster_id=cluster_id,
+        began=journal.timestamp(),
+        plan=plan,
+        former=tuple(former),
+        action=action,
+        topic_ids=ids,
+    )
 
 
 def save(entry: RecordedReassignment) -> str | None:

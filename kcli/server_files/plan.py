@@ -211,7 +211,12 @@ def parse_credential(text: str, new_salt: Callable[[], bytes], read: Callable[[s
     assert salted is not None
     stored = hashlib.new(algorithm, hmac.digest(salted, b"Client Key", algorithm)).digest()
     return ScramCredential(
-        given["name"], number, salt, stored, hmac.digest(salted, b"Server Key", algorithm), iterations
+        user=given["name"],
+        mechanism=number,
+        salt=salt,
+        stored_key=stored,
+        server_key=hmac.digest(salted, b"Server Key", algorithm),
+        iterations=iterations,
     )
 
 

@@ -83,14 +83,16 @@ def parse_node(text: str | bytes, path: str, extra: Mapping[str, str] | None = N
     reachable = {listener.name: listener for listener in (*config.listeners, *config.advertised_listeners)}
     controllers = [reachable[name] for name in config.controller_listener_names if name in reachable]
     return FormattedNode(
-        int(config.node_id),
-        tuple(sorted({*config.log_dirs, config.metadata_log_dir})),
-        config.metadata_log_dir,
-        config.is_controller,
-        bool(config.voters),
-        next(iter(config.controller_listener_names), ""),
-        tuple(Endpoint(listener.name, listener.host or "localhost", listener.port) for listener in controllers),
-        parsed_text(text).get(UNSTABLE, "").strip().lower() == "true",
+        id=int(config.node_id),
+        directories=tuple(sorted({*config.log_dirs, config.metadata_log_dir})),
+        metadata_directory=config.metadata_log_dir,
+        is_controller=config.is_controller,
+        static=bool(config.voters),
+        controller_listener=next(iter(config.controller_listener_names), ""),
+        controllers=tuple(
+            Endpoint(listener.name, listener.host or "localhost", listener.port) for listener in controllers
+        ),
+        unstable=parsed_text(text).get(UNSTABLE, "").strip().lower() == "true",
     )
 
 

@@ -114,7 +114,14 @@ def _compile(
     try:
         with tempfile.TemporaryDirectory(prefix="kcli-protoc-") as scratch:
             given = FileDescriptorSet(file=descriptors.values())
-            files = _run_protoc(Path(scratch), name, texts, given, folders, retains_options)
+            files = _run_protoc(
+                scratch=Path(scratch),
+                name=name,
+                texts=texts,
+                descriptors=given,
+                folders=folders,
+                retains_options=retains_options,
+            )
     except OSError as error:
         raise InvalidSchema(f"the Protobuf compiler cannot be run: {error}") from error
     implied_entries = frozenset(

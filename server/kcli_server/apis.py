@@ -234,4 +234,13 @@ def route(plane: int, key: int, version: int) -> Route | None:
     header_version = wire.header_versions(key, version)[1]
     forwarded = api.forwarded and plane == BROKER and not api.shared
     takes_turns = iscoroutinefunction(handler.handle) and key != ApiKey.FETCH
-    return Route(api, version, handler.handle, header_version, name, rights, forwarded, takes_turns)
+    return Route(
+        api,
+        version,
+        handle=handler.handle,
+        response_header_version=header_version,
+        name=name,
+        rights=rights,
+        forwarded=forwarded,
+        takes_turns=takes_turns,
+    )

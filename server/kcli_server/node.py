@@ -122,7 +122,7 @@ class Node:
         with ExitStack() as cleanup:
             cleanup.callback(self.logs.release)
             opened = metadata_log_loader.open_quorum(
-                config, cluster_id, self.logs, disk, to_controllers, clock, rng, self
+                config, cluster_id, logs=self.logs, disk=disk, network=to_controllers, clock=clock, rng=rng, node=self
             )
             self.quorum = opened.quorum
             self._bootstrap_records = opened.bootstrap
@@ -135,7 +135,9 @@ class Node:
             self._election_counts = ElectionCounts(self.controller)
             metadata = MetadataCache(self.quorum.image, config.inter_broker_listener_name)
             self.broker = Broker(
-                BrokerEnvironment(config, cluster_id, self.logs, metadata, clock, between_brokers),
+                BrokerEnvironment(
+                    config, cluster_id, logs=self.logs, metadata=metadata, clock=clock, network=between_brokers
+                ),
                 self.controller,
                 self.heartbeat_manager,
                 dispatch.answer_forwarded,
@@ -210,11 +212,11 @@ class Node:
         pages = Pages(
             self.broker,
             self.quorum,
-            self.controller,
-            self._election_counts,
-            self._event_loop_delay,
-            self._listeners.registries,
-            lambda: self.state,
+            controller=self.controller,
+            elected=self._election_counts,
+            punctuality=self._event_loop_delay,
+            registries=self._listeners.registries,
+            state=lambda: self.state,
         )
         self.metrics = pages.server()
         logger.info("metrics are at %s/metrics", await self._listen("metrics.listener", self.metrics))

@@ -135,7 +135,15 @@ def _affected(
     else:
         effect = LOSES_RECORDS if alive and rules.elects_unclean else OFFLINE
     awaited = tuple(broker for broker in others if broker not in in_sync)
-    return AffectedPartition(topic, partition.id, effect, partition.replicas, min_isr, in_sync, awaited)
+    return AffectedPartition(
+        topic=topic,
+        partition=partition.id,
+        effect=effect,
+        replicas=partition.replicas,
+        min_isr=min_isr,
+        in_sync=in_sync,
+        awaited=awaited,
+    )
 
 
 def _remaining_quorum(quorum: Quorum, stopped: Set[int], down: Set[int]) -> RemainingQuorum:

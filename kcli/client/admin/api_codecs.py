@@ -35,10 +35,10 @@ def codec(name: str) -> ApiCodec:
     return ApiCodec(
         name,
         key,
-        oldest,
-        min(newest, NEWEST.get(name, newest)),
-        partial(api.encode_request, key),
-        partial(api.decode_response, key),
+        oldest=oldest,
+        newest=min(newest, NEWEST.get(name, newest)),
+        encode=partial(api.encode_request, key),
+        decode=partial(api.decode_response, key),
     )
 
 

@@ -133,9 +133,9 @@ def describe_log_dirs(
     response_values.raise_error(response)
     return tuple(
         LogDirectory(
-            row.log_dir,
-            row.error_code,
-            tuple(
+            path=row.log_dir,
+            error_code=row.error_code,
+            replicas=tuple(
                 sorted(
                     response_values.make_tuple(
                         StoredReplica,
@@ -151,9 +151,9 @@ def describe_log_dirs(
                     for partition in topic.partitions
                 )
             ),
-            row.total_bytes,
-            row.usable_bytes,
-            row.is_cordoned,
+            total_bytes=row.total_bytes,
+            usable_bytes=row.usable_bytes,
+            is_cordoned=row.is_cordoned,
         )
         for row in response.results
         if remote or "://" not in row.log_dir

@@ -50,17 +50,17 @@ def describe_streams_groups(
 def _group(row: Any, place: Broker) -> StreamsGroup:
     topology = row.topology
     return StreamsGroup(
-        row.group_id,
-        row.group_state,
-        row.group_epoch,
-        row.assignment_epoch,
-        topology.epoch if topology else None,
-        tuple(map(_subtopology, (topology.subtopologies or ()) if topology else ())),
-        tuple(sorted(map(_member, row.members))),
-        place,
-        row.assignor_name,
-        row.topology_description and _description(row.topology_description),
-        DESCRIPTION_STATUSES[row.topology_description_status],
+        id=row.group_id,
+        state=row.group_state,
+        epoch=row.group_epoch,
+        target_epoch=row.assignment_epoch,
+        topology_epoch=topology.epoch if topology else None,
+        topology=tuple(map(_subtopology, (topology.subtopologies or ()) if topology else ())),
+        members=tuple(sorted(map(_member, row.members))),
+        coordinator=place,
+        assignor=row.assignor_name,
+        description=row.topology_description and _description(row.topology_description),
+        description_status=DESCRIPTION_STATUSES[row.topology_description_status],
     )
 
 
@@ -87,14 +87,14 @@ def _subtopology(part: Any) -> Subtopology:
 
 def _member(member: Any) -> StreamsMember:
     return StreamsMember(
-        member.member_id,
-        member.process_id,
-        member.client_id,
-        member.client_host,
-        member.member_epoch,
-        member.is_classic,
-        _tasks(member.assignment),
-        _tasks(member.target_assignment),
+        id=member.member_id,
+        process=member.process_id,
+        client_id=member.client_id,
+        host=member.client_host,
+        epoch=member.member_epoch,
+        classic=member.is_classic,
+        tasks=_tasks(member.assignment),
+        target=_tasks(member.target_assignment),
     )
 
 

@@ -277,7 +277,7 @@ def _authenticate(
         while True:
             message = SaslAuthenticateRequest(auth_bytes)
             response: SaslAuthenticateResponse = request(
-                connected, deadline, ApiKey.SASL_AUTHENTICATE, version, name, message
+                connected, deadline, key=ApiKey.SASL_AUTHENTICATE, version=version, client_id=name, message=message
             )
             if response.error_code:
                 reason = response.error_message or "no reason given"

@@ -33,7 +33,14 @@ def register_broker(image: Image, broker: NodeId, incarnation: UUID, directories
     """Register a broker that has never run. The controller would not trust the logs of an unknown one."""
     features = tuple(FeatureRange(name, *levels) for name, levels in SUPPORTED.items())
     record = RegisterBrokerRecord(
-        broker, False, incarnation, FIRST_BROKER_EPOCH, (), features, None, log_dirs=tuple(directories)
+        broker_id=broker,
+        is_migrating_zk_broker=False,
+        incarnation_id=incarnation,
+        broker_epoch=FIRST_BROKER_EPOCH,
+        end_points=(),
+        features=features,
+        rack=None,
+        log_dirs=tuple(directories),
     )
     return apply_records(image, [record])
 
@@ -48,12 +55,12 @@ def create_topics(
 ) -> Image:
     """Create topics with these ids, by the rules of the controller. Raises Rejected."""
     result = topics.create_topics(
-        _with_active_brokers(image),
-        static,
-        CreateTopicsRequest(list(definitions.values())),
-        iter(definitions).__next__,
-        random_below,
-        sum(definition.num_partitions for definition in definitions.values()),
+        image=_with_active_brokers(image),
+        static=static,
+        request=CreateTopicsRequest(list(definitions.values())),
+        new_id=iter(definitions).__next__,
+        random_below=random_below,
+        max_partitions=sum(definition.num_partitions for definition in definitions.values()),
         ignores_case=ignores_case,
     )
     for row in result.response.topics:
@@ -67,7 +74,12 @@ def add_partitions(image: Image, name: str, count: int, random_below: Callable[[
     topic = image.topics[name]
     present, replication_factor = len(topic.partitions), len(topic.partitions[0].replicas)
     records = new_partitions.place_partitions(
-        _with_active_brokers(image), topic.topic_id, present, count - present, replication_factor, random_below
+        image=_with_active_brokers(image),
+        topic_id=topic.topic_id,
+        first_index=present,
+        count=count - present,
+        replication_factor=replication_factor,
+        random_below=random_below,
     )
     return apply_records(image, records)
 

@@ -306,7 +306,7 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
     return ReadTask(
         selection,
         settings,
-        ReadRange(
+        range=ReadRange(
             _start(request, settings),
             until_end=until_end,
             until_time=request.until_time,
@@ -315,10 +315,10 @@ def _task(request: ConsumerRequest, connection: Connection, group: str | None) -
             committed=settings.committed,
             key=_key_bytes(request),
         ),
-        formatter,
-        record_filter(*conditions, ignore_case=request.ignore_case, decoder=formatter.decoder),
-        max_records,
-        timeout_ms,
+        formatter=formatter,
+        filter=record_filter(*conditions, ignore_case=request.ignore_case, decoder=formatter.decoder),
+        max_records=max_records,
+        timeout_ms=timeout_ms,
         skip=request.skip_message_on_error,
         warns_of_transactions=is_own_view and "isolation.level" not in connection.settings,
         until_end=until_end,

@@ -49,7 +49,13 @@ class MemberReader(TaskReader):
         fetcher = Fetcher(network, task.settings)
         self._leaderless = LeaderlessPartitions(network, fetcher, tuple)
         self.printer.member = self._member = GroupReader(
-            network, fetcher, task.selection, group, self.printer, random_bytes, waits_for_topic=not task.until_end
+            network,
+            fetcher,
+            selection=task.selection,
+            settings=group,
+            listener=self.printer,
+            random_bytes=random_bytes,
+            waits_for_topic=not task.until_end,
         )
         self._group = group.group
         self._backlog = Backlog(self._member, fetcher) if task.until_end else None

@@ -169,7 +169,14 @@ class LineSender:
         if self._single_value is not None:
             return [[self._single_value]]
         splitter = self._lines.splitter
-        return standard_input.lines(network, producer, splitter, lambda: self._is_stopping, self._warn, self._editor)
+        return standard_input.lines(
+            network,
+            producer,
+            splitter=splitter,
+            stopped=lambda: self._is_stopping,
+            notice=self._warn,
+            editor=self._editor,
+        )
 
     def _check_for_printed_records(self, first_line: bytes) -> None:
         """Warn that whole printed records become values. Raises Failure: --output json shows a misunderstanding."""

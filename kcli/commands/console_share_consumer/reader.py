@@ -72,7 +72,12 @@ class ShareGroupReader(ConsoleReader):
         self._reader = ShareReader(network, task.settings, task.topic, self._on_acknowledged)
         self._out = NonblockingOutput(STDOUT)
         self.printer = SharePrinter(
-            task.formatter, self._out, task.kind, self._reader.acknowledge, task.max_records, network.now_ms
+            task.formatter,
+            self._out,
+            kind=task.kind,
+            acknowledge=self._reader.acknowledge,
+            remaining=task.max_records,
+            now_ms=network.now_ms,
         )
 
     def _read(self) -> None:

@@ -168,7 +168,12 @@ class CopyRun:
 
         request = self._request
         schema_request = SchemaRequest(
-            request.source, request.target, request.names, request.registers_schemas, request.new_filter, request.rate
+            request.source,
+            request.target,
+            names=request.names,
+            registers=request.registers_schemas,
+            new_filter=request.new_filter,
+            rate=request.rate,
         )
         return SchemaPlan(schema_request, self._source, ranges, self._warn)
 
@@ -280,7 +285,7 @@ class CopyRun:
         translate = schemas.translate if schemas else None
         task = CopyTask(copy_plan.routes, request.filter, request.follow, request.rate, request.verify, translate)
         sides = Sides(self._source, self._target, TargetWriter(self._target, self._settings), request.target)
-        copier = Copier(task, sides, run_journal, state, self._bar, self._warn)
+        copier = Copier(task, sides, journal=run_journal, state=state, bar=self._bar, warn=self._warn)
         failure = None
         exit_code = 0
         try:

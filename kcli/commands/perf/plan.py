@@ -106,7 +106,14 @@ def _latency(name: str, first: float | None, second: float | None) -> ComparedMe
 def _rate(name: str, first: float | None, second: float | None, noise: float | None) -> ComparedMeasure:
     ratio = _ratio(first, second)
     if ratio is None or noise is None:
-        return ComparedMeasure(name, first, second, ratio, noise, UNCERTAIN if ratio is not None else "")
+        return ComparedMeasure(
+            what=name,
+            first=first,
+            second=second,
+            ratio=ratio,
+            noise=noise,
+            verdict=UNCERTAIN if ratio is not None else "",
+        )
     verdict = "within the noise" if abs(ratio - 1) <= noise else "faster" if ratio > 1 else "slower"
     return ComparedMeasure(name, first, second, ratio, noise, verdict)
 

@@ -208,13 +208,13 @@ def command(admin: Admin, action: str, controllers: bool, request: ReassignReque
             admin, plan, start_timeout_ms, preserve_throttles=request.preserve_throttles, controllers=controllers
         )
     execute_options = ExecuteOptions(
-        parse_rate_option("throttle", request.throttle),
-        parse_rate_option("replica-alter-log-dirs-throttle", request.replica_alter_log_dirs_throttle),
-        start_timeout_ms,
-        request.additional,
-        not request.disallow_replication_factor_change,
-        request.force,
-        request.dry_run,
+        throttle=parse_rate_option("throttle", request.throttle),
+        log_dir_throttle=parse_rate_option("replica-alter-log-dirs-throttle", request.replica_alter_log_dirs_throttle),
+        timeout_ms=start_timeout_ms,
+        additional=request.additional,
+        allow_factor_change=not request.disallow_replication_factor_change,
+        force=request.force,
+        dry_run=request.dry_run,
     )
     return execute(admin, plan, execute_options)
 

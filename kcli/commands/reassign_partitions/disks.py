@@ -54,7 +54,16 @@ def drain_disks(admin: Admin | None, paths_by_broker: Cordons, plan_options: Pla
     ]
     names = ", ".join(f"{broker}:{path}" for broker, paths in paths_by_broker.items() for path in paths)
     shown = {broker: log_dirs[broker] for broker in paths_by_broker}
-    return _show_and_execute(admin, "drain", f"Drain {names}", cluster, shown, moves, plan_options, paths_by_broker)
+    return _show_and_execute(
+        admin,
+        action="drain",
+        title=f"Drain {names}",
+        cluster=cluster,
+        log_dirs=shown,
+        moves=moves,
+        plan_options=plan_options,
+        cordons=paths_by_broker,
+    )
 
 
 def balance_disks(admin: Admin | None, scope: BalanceScope, plan_options: PlanOptions) -> Report:
@@ -69,7 +78,16 @@ def balance_disks(admin: Admin | None, scope: BalanceScope, plan_options: PlanOp
     moves = balance_directories(healthy, scope.topics(layout), max_bytes, layout.policy)
     shown = {broker: directories for broker, directories in log_dirs.items() if len(directories) > 1}
     notes = [*left_out_brokers(layout)]
-    return _show_and_execute(admin, "balance", "Balance disks", cluster, shown, moves, plan_options, notes=notes)
+    return _show_and_execute(
+        admin,
+        action="balance",
+        title="Balance disks",
+        cluster=cluster,
+        log_dirs=shown,
+        moves=moves,
+        plan_options=plan_options,
+        notes=notes,
+    )
 
 
 def _read_directories(
@@ -127,7 +145,15 @@ def _show_and_execute(
     rates = cluster.layout.rates
     apply_options = plan_options.apply_options
     copies = [
-        Copy(move.key, None, frozenset(), 0, move.size, rates.get(move.key, 0), frozenset({move.broker}))
+        Copy(
+            key=move.key,
+            leader=None,
+            destinations=frozenset(),
+            followers=0,
+            size=move.size,
+            write_rate=rates.get(move.key, 0),
+            relocating=frozenset({move.broker}),
+        )
         for move in moves
     ]
     print_result(_preview_text(title, _costs(copies, apply_options), changes), nl=False, text_only=True)

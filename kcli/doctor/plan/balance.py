@@ -46,7 +46,15 @@ def leaders(snapshot: Snapshot) -> Iterator[Finding]:
     advice = "The controller will restore them within minutes. To do it now:" if is_automatic else None
     command = ("leader-election", "--election-type", "preferred", "--all-topic-partitions")
     severity = WARNING if is_imbalanced and not is_automatic else NOTE
-    yield Finding("leaders", severity, message, facts, advice, (command,), fixable=True)
+    yield Finding(
+        check="leaders",
+        severity=severity,
+        message=message,
+        facts=facts,
+        advice=advice,
+        commands=(command,),
+        fixable=True,
+    )
 
 
 def cordons(snapshot: Snapshot) -> Iterator[Finding]:

@@ -117,7 +117,9 @@ def _full_disk(snapshot: Snapshot, directories: Mapping[LogDirectoryKey, LogDire
         yield Finding("disks", severity, message, facts, advice)
     else:
         advice = "A broker stops when its disk is full. Expand the disk or add a broker. To see what uses the space:"
-        yield Finding("disks", severity, message, facts, advice, (("log-dirs",),))
+        yield Finding(
+            check="disks", severity=severity, message=message, facts=facts, advice=advice, commands=(("log-dirs",),)
+        )
 
 
 def _time_until_full(snapshot: Snapshot, disk: LogDirectory, earlier: DiskSpace) -> int | None:

@@ -248,7 +248,14 @@ def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
         advice += "Until they are fixed, let the brokers set the timestamps:"
         change = ("--add-config", "message.timestamp.type=LogAppendTime")
         commands = tuple(alter_topic(topic, *change) for topic in sorted(newest))
-        yield Finding("retention", CRITICAL if is_deleted else WARNING, message, facts, advice, commands)
+        yield Finding(
+            check="retention",
+            severity=CRITICAL if is_deleted else WARNING,
+            message=message,
+            facts=facts,
+            advice=advice,
+            commands=commands,
+        )
 
 
 def _lost_records(group: GroupProgress, rows: Iterable[UnreadPartition]) -> Iterator[Finding]:

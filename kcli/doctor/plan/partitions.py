@@ -74,7 +74,9 @@ def _leaderless(partitions: list[TopicPartition], cause: LeaderlessPartition, sn
         advice += "Records that this replica does not have will be lost:"
         election = ("leader-election", "--election-type", "unclean")
         commands = tuple((*election, "--topic", topic, "--partition", str(index)) for topic, index in partitions)
-        return Finding("offline", CRITICAL, message, facts, advice, commands)
+        return Finding(
+            check="offline", severity=CRITICAL, message=message, facts=facts, advice=advice, commands=commands
+        )
     if has_failed_disk:
         return Finding(
             check="offline",
@@ -174,7 +176,15 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
             message = message.replace("there is", "there are") if factor > 1 else message
             commands = _set_min_isr(topics, factor - 1 if factor >= SAFE_FACTOR else factor)
             advice = "Add replicas, or lower min.insync.replicas:"
-            yield Finding("replication", CRITICAL, message, facts, advice, commands, fixable=True)
+            yield Finding(
+                check="replication",
+                severity=CRITICAL,
+                message=message,
+                facts=facts,
+                advice=advice,
+                commands=commands,
+                fixable=True,
+            )
         elif factor == 1 and len(snapshot.alive) > 1:
             message = "The replication factor is 1, so a broker failure can lose data: {topics}."
             advice = "To preview a higher replication factor:"

@@ -239,7 +239,9 @@ def differences(records: Sequence[RecordOutline], index: int) -> Iterator[Differ
         ((usual, count),) = forms.most_common(1)
         if form != usual and count >= USUAL_SHARE * forms.total() and (kind := _kind(form, usual, forms)):
             is_lasting = bool(after) and all(getattr(other, part) == form for other in after[:NEIGHBOURS])
-            yield Difference(kind, record.offset, part, _schema_id(form), _schema_id(usual), is_lasting)
+            yield Difference(
+                kind, record.offset, part=part, actual=_schema_id(form), usual=_schema_id(usual), is_lasting=is_lasting
+            )
     sizes = [other.size for other in neighbours]
     if record.size >= max(MIN_LARGE_BYTES, LARGE_FACTOR * median_low(sizes), 2 * max(sizes)):
         yield Difference(SIZE, record.offset, None, record.size, median_low(sizes))

@@ -60,7 +60,15 @@ class Schema(NamedTuple):
         )
         context = subjects.context_of(str(fields.get("subject") or subject))
         schema_type = str(fields.get("schemaType") or AVRO)
-        return cls(schema_type, fields["schema"], tuple(references), metadata, rule_set, fields.get("guid"), context)
+        return cls(
+            type=schema_type,
+            text=fields["schema"],
+            references=tuple(references),
+            metadata=metadata,
+            rule_set=rule_set,
+            guid=fields.get("guid"),
+            context=context,
+        )
 
     @property
     def content(self) -> "Schema":

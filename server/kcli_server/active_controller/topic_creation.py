@@ -47,4 +47,6 @@ async def create_topics(
     def key(topic: CreatableTopic) -> str:
         return topic.name.replace(".", "_").lower()  # names that may collide have the same key
 
-    return await controller.decide_by_rows(decide, request, "topics", "topics", key, TOPICS_A_PIECE)
+    return await controller.decide_by_rows(
+        decide, request, rows="topics", answers="topics", key=key, max_rows=TOPICS_A_PIECE
+    )

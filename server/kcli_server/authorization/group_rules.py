@@ -165,7 +165,9 @@ def delete_groups(access: AccessCheck, request: Any) -> FilteredRequest | None:
     def refused_row(group_id: str) -> DeletableGroupResult:
         return DeletableGroupResult(group_id, GROUP_REFUSED)
 
-    return _filter_groups(access, request, "groups_names", Operation.DELETE, refused_row, "results")
+    return _filter_groups(
+        access, request, field="groups_names", operation=Operation.DELETE, refused_row=refused_row, array="results"
+    )
 
 
 def list_groups(access: AccessCheck, request: Any) -> FilteredRequest | None:
@@ -241,7 +243,14 @@ def describe_share_offsets(access: AccessCheck, request: Any) -> FilteredRequest
 
     def refused_topic(topic: Any) -> DescribeShareGroupOffsetsResponseTopic:
         partitions = [
-            DescribeShareGroupOffsetsResponsePartition(index, -1, 0, -1, TOPIC_REFUSED, TOPIC_REFUSED.words)
+            DescribeShareGroupOffsetsResponsePartition(
+                partition_index=index,
+                start_offset=-1,
+                leader_epoch=0,
+                lag=-1,
+                error_code=TOPIC_REFUSED,
+                error_message=TOPIC_REFUSED.words,
+            )
             for index in topic.partitions
         ]
         return DescribeShareGroupOffsetsResponseTopic(topic.topic_name, partitions=partitions)
@@ -278,7 +287,10 @@ def find_coordinator(access: AccessCheck, request: Any) -> FilteredRequest | Non
         if access.authorize(Operation.CLUSTER_ACTION, Resource.CLUSTER, CLUSTER_NAME):
             return None
         code = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        rows = [Coordinator(key, -1, "", -1, code, code.words) for key in request.coordinator_keys]
+        rows = [
+            Coordinator(key=key, node_id=-1, host="", port=-1, error_code=code, error_message=code.words)
+            for key in request.coordinator_keys
+        ]
         return FilteredRequest(None, append_rows("coordinators", rows))
     if access.api_version < FIRST_KEYS_VERSION:
         access.require(Operation.DESCRIBE, resource, request.key)
@@ -289,7 +301,7 @@ def find_coordinator(access: AccessCheck, request: Any) -> FilteredRequest | Non
         if access.authorize(Operation.DESCRIBE, resource, key):
             allowed.append(key)
         else:
-            refused.append(Coordinator(key, -1, "", -1, code, ""))
+            refused.append(Coordinator(key=key, node_id=-1, host="", port=-1, error_code=code, error_message=""))
     if not refused:
         return None
     filtered_request = replace(request, coordinator_keys=allowed) if allowed else None

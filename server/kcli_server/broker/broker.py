@@ -108,7 +108,12 @@ class Broker:
         """Set up the channel to the controllers, which `network` reaches."""
         self.answer_forwarded = answer_forwarded
         self.controller_channel = ControllerChannel(
-            self.controller, self.members.local_handlers, answer_forwarded, network, self.clock, self.node_id
+            controller=self.controller,
+            local=self.members.local_handlers,
+            answer_forwarded=answer_forwarded,
+            network=network,
+            clock=self.clock,
+            node_id=self.node_id,
         )
         incarnation = self.rng.uuid()
         self.lifecycle = BrokerLifecycle(environment, self.controller_channel, lambda: self.applied_offset, incarnation)
@@ -128,11 +133,11 @@ class Broker:
         self.replica_manager = ReplicaManager(
             environment,
             self._settings,
-            self.lifecycle,
-            self.controller_channel,
-            self.staged_writes,
-            hooks,
-            self._role_changed,
+            lifecycle=self.lifecycle,
+            channel=self.controller_channel,
+            staged_writes=self.staged_writes,
+            hooks=hooks,
+            role_changed=self._role_changed,
         )
         self.partition = self.replica_manager.partition
         self.throttles = self.replica_manager.throttles
@@ -161,7 +166,12 @@ class Broker:
         )
         self.producer_ids = ProducerIdManager(self._allocate_producer_ids)
         self.txn_coordinator = TxnCoordinator(
-            config, image, self.broker_connections, self.txn_marker_writer, self.producer_ids, self.clock
+            config,
+            image,
+            peers=self.broker_connections,
+            markers=self.txn_marker_writer,
+            producer_ids=self.producer_ids,
+            clock=self.clock,
         )
         self.txn_verification = TxnVerification(
             node_id=self.node_id,

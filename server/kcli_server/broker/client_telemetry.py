@@ -92,7 +92,13 @@ class ClientTelemetry:
             return
         metrics, now_ms = bytes(request.metrics), self._clock.timestamp_ms()
         push = TelemetryPush(
-            self._next, now_ms, client, instance, request.terminating, request.compression_type, metrics
+            number=self._next,
+            timestamp_ms=now_ms,
+            client=client,
+            instance=instance,
+            terminating=request.terminating,
+            codec=request.compression_type,
+            metrics=metrics,
         )
         self._pushes.append(push)
         self._next += 1
@@ -117,10 +123,10 @@ class ClientTelemetry:
 def _client(ctx: RequestContext, instance: UUID) -> MetricsClient:
     client = ctx.client
     return MetricsClient(
-        uuid_text(instance),
-        ctx.client_id or "",
-        client.software_name,
-        client.software_version,
-        client.host,
-        str(client.port),
+        client_instance_id=uuid_text(instance),
+        client_id=ctx.client_id or "",
+        client_software_name=client.software_name,
+        client_software_version=client.software_version,
+        client_source_address=client.host,
+        client_source_port=str(client.port),
     )

@@ -88,12 +88,12 @@ class ReplicaManager:
             self._clock, staged_writes, self.isr_changes.propose, self._log_failed, self._metadata.alive
         )
         fetching = FetchingEnvironment(
-            self._node_id,
-            ReplicaFetcherSettings.of(self._config),
-            self._broker_epoch,
-            self.throttles,
-            self._clock,
-            hooks,
+            node_id=self._node_id,
+            settings=ReplicaFetcherSettings.of(self._config),
+            broker_epoch=self._broker_epoch,
+            throttles=self.throttles,
+            clock=self._clock,
+            hooks=hooks,
         )
         self._fetchers = ReplicaFetcherManager(fetching, self._metadata.address_of, self._connect)
         assignments = AssignmentsManager(self._node_id, self._broker_epoch, self._assign_directories)

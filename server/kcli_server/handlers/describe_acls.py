@@ -19,13 +19,13 @@ from kcli_server.request_context import RequestContext
 def handle(broker: Broker, ctx: RequestContext, request: DescribeAclsRequest) -> DescribeAclsResponse:
     guarding.require_authorizer(broker.authorizer, "No Authorizer is configured on the broker")
     filter_ = acls.AclFilter(
-        request.resource_type_filter,
-        request.resource_name_filter,
-        request.pattern_type_filter,
-        request.principal_filter,
-        request.host_filter,
-        request.operation,
-        request.permission_type,
+        resource=request.resource_type_filter,
+        name=request.resource_name_filter,
+        pattern=request.pattern_type_filter,
+        principal=request.principal_filter,
+        host=request.host_filter,
+        operation=request.operation,
+        permission=request.permission_type,
     )
     filter_.check()
     found: dict[tuple[int, str, int], list[AclDescription]] = {}

@@ -49,4 +49,11 @@ async def _described(
                 row = DescribeLogDirsPartition(log.partition, log.size, log.lag, log.is_future)
                 rows.setdefault(log.topic, []).append(row)
     topics = [DescribeLogDirsTopic(name, partitions) for name, partitions in rows.items()]
-    return DescribeLogDirsResult(0, directory.path, topics, directory.total_bytes, directory.usable_bytes, is_cordoned)
+    return DescribeLogDirsResult(
+        error_code=0,
+        log_dir=directory.path,
+        topics=topics,
+        total_bytes=directory.total_bytes,
+        usable_bytes=directory.usable_bytes,
+        is_cordoned=is_cordoned,
+    )

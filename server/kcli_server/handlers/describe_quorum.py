@@ -61,14 +61,14 @@ def _partition(broker: Broker) -> ResponsePartitionData:
         )
 
     return ResponsePartitionData(
-        0,
-        ErrorCode.NONE,
-        "",
-        quorum.leader_id,
-        quorum.epoch,
-        quorum.high_watermark,
-        [state(voter, voter_directories.get(voter.id, voter.directory_id)) for voter in quorum.voters],
-        [state(observer, observer.directory_id) for observer in quorum.observers],
+        partition_index=0,
+        error_code=ErrorCode.NONE,
+        error_message="",
+        leader_id=quorum.leader_id,
+        leader_epoch=quorum.epoch,
+        high_watermark=quorum.high_watermark,
+        current_voters=[state(voter, voter_directories.get(voter.id, voter.directory_id)) for voter in quorum.voters],
+        observers=[state(observer, observer.directory_id) for observer in quorum.observers],
     )
 
 

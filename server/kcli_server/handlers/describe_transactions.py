@@ -30,12 +30,12 @@ async def _describe(broker: Broker, transactional_id: str) -> TransactionState:
     except Rejected as e:
         return TransactionState(e.code, transactional_id)
     return TransactionState(
-        ErrorCode.NONE,
-        transactional_id,
-        txn.state.label,
-        txn.timeout_ms,
-        txn.started_ms,
-        txn.producer_id,
-        txn.producer_epoch,
-        [TopicData(topic, indexes) for topic, indexes in partitions_by_topic(txn.partitions).items()],
+        error_code=ErrorCode.NONE,
+        transactional_id=transactional_id,
+        transaction_state=txn.state.label,
+        transaction_timeout_ms=txn.timeout_ms,
+        transaction_start_time_ms=txn.started_ms,
+        producer_id=txn.producer_id,
+        producer_epoch=txn.producer_epoch,
+        topics=[TopicData(topic, indexes) for topic, indexes in partitions_by_topic(txn.partitions).items()],
     )

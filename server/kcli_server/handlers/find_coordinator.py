@@ -35,12 +35,19 @@ async def handle(broker: Broker, ctx: RequestContext, request: FindCoordinatorRe
         live_brokers = sum(not node.fenced for node in broker.image.brokers.values())
         reason = await broker.internal_topics.create(shards.topic, live_brokers)
     keys = request.coordinator_keys if batched else [request.key]
-    rows = [_find(broker, ctx, request.key_type, shards, key, reason) for key in keys]
+    rows = [_find(broker, ctx, kind=request.key_type, shards=shards, key=key, reason=reason) for key in keys]
     if batched:
         return FindCoordinatorResponse(coordinators=rows)
     row = rows[0]
     name = ErrorCode(row.error_code).name
-    return FindCoordinatorResponse(0, row.error_code, row.error_message or name, row.node_id, row.host, row.port)
+    return FindCoordinatorResponse(
+        throttle_time_ms=0,
+        error_code=row.error_code,
+        error_message=row.error_message or name,
+        node_id=row.node_id,
+        host=row.host,
+        port=row.port,
+    )
 
 
 def _find(

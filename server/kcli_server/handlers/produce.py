@@ -236,7 +236,14 @@ class Staging:
                 partition.require_leader()
                 self.synced.add(partition)
                 return self._delay(row, topic, records, partition.log)
-            staged = partition.stage(records, self.all_replicas, CLIENT, self.timestamp_ms, self.allows_zstd, examined)
+            staged = partition.stage(
+                records,
+                all_replicas=self.all_replicas,
+                origin=CLIENT,
+                timestamp_ms=self.timestamp_ms,
+                zstd=self.allows_zstd,
+                examined=examined,
+            )
         except Rejected as e:
             return self._reject(row, topic, records, e)
         if type(staged) is ExamineBatch:

@@ -22,15 +22,15 @@ def handle(broker: Broker, ctx: RequestContext, request: ReadTelemetryRequest) -
                 TelemetryPush(
                     push.number,
                     push.timestamp_ms,
-                    push.instance,
-                    push.client.client_id,
-                    push.client.client_software_name,
-                    push.client.client_software_version,
-                    push.client.client_source_address,
-                    int(push.client.client_source_port),
-                    push.terminating,
-                    push.codec,
-                    push.metrics,
+                    client_instance_id=push.instance,
+                    client_id=push.client.client_id,
+                    client_software_name=push.client.client_software_name,
+                    client_software_version=push.client.client_software_version,
+                    client_host=push.client.client_source_address,
+                    client_port=int(push.client.client_source_port),
+                    terminating=push.terminating,
+                    compression_type=push.codec,
+                    metrics=push.metrics,
                 )
             )
     return ReadTelemetryResponse(next_number=broker.telemetry.next_number, pushes=rows)

@@ -39,7 +39,9 @@ class EarlierRelease:
         route = apis.route(apis.BROKER, header.api_key, header.version)
         if header.api_key != ApiKey.API_VERSIONS or route is None or not isinstance(answer, list):
             return answer
-        exchange = Exchange(self._broker, self._service.client, route, header, bytes(frame), request.body_at)
+        exchange = Exchange(
+            self._broker, self._service.client, route=route, header=header, frame=bytes(frame), body_at=request.body_at
+        )
         response = exchange.decode_response(answer, with_records=False)
         return route.encode(header.correlation_id, releases.as_release(response, self._release))
 

@@ -118,7 +118,14 @@ class FaultyCall:
     def _add_error(self, selector: Selector, code: ErrorCode, effect: Effect) -> None:
         exchange = self._exchange
         is_carried_out = effect.after_work or (effect.for_real and TRUE_ERRORS[code.name].change is StateChange.APPEND)
-        error = inject_error(exchange.api_key, exchange.version, self._intact, selector, code, exchange.topic_names)
+        error = inject_error(
+            exchange.api_key,
+            exchange.version,
+            request=self._intact,
+            selector=selector,
+            code=code,
+            topic_names=exchange.topic_names,
+        )
         if error.is_whole:
             self._intact = None
             self._whole_error = error.response

@@ -39,7 +39,12 @@ async def reset_metadata(node: Node, kept_users: Sequence[str], credentials: Seq
 def _credential_record(fields: Mapping[str, str]) -> UserScramCredentialRecord:
     salt, stored_key, server_key = (bytes.fromhex(fields[name]) for name in ("salt", "stored_key", "server_key"))
     return UserScramCredentialRecord(
-        fields["name"], int(fields["mechanism"]), salt, stored_key, server_key, int(fields["iterations"])
+        name=fields["name"],
+        mechanism=int(fields["mechanism"]),
+        salt=salt,
+        stored_key=stored_key,
+        server_key=server_key,
+        iterations=int(fields["iterations"]),
     )
 
 

@@ -96,18 +96,18 @@ class Delta:
         return Image(
             offset,
             epoch,
-            timestamp_ms,
-            self._features.now,
-            self._brokers.now,
-            self._controllers.now,
-            topics.now,
-            self._topic_names.now,
-            self._configs.now,
-            self._next_producer_id,
-            self._quotas.now,
-            self._acls.now,
-            self._scram.now,
-            self._tokens.now,
+            timestamp_ms=timestamp_ms,
+            features=self._features.now,
+            brokers=self._brokers.now,
+            controllers=self._controllers.now,
+            topics=topics.now,
+            topic_names=self._topic_names.now,
+            configs=self._configs.now,
+            next_producer_id=self._next_producer_id,
+            quotas=self._quotas.now,
+            acls=self._acls.now,
+            scram=self._scram.now,
+            tokens=self._tokens.now,
         )
 
     # Topics and partitions
@@ -173,17 +173,17 @@ class Delta:
 
     def _register_broker(self, record: records.RegisterBrokerRecord) -> None:
         self._brokers.write()[record.broker_id] = Broker(
-            record.broker_id,
-            record.broker_epoch,
-            record.incarnation_id,
-            record.end_points,
-            record.features,
-            record.rack,
-            record.fenced,
-            record.in_controlled_shutdown,
-            record.log_dirs,
-            record.cordoned_log_dirs or (),
-            record.is_migrating_zk_broker,
+            broker_id=record.broker_id,
+            epoch=record.broker_epoch,
+            incarnation_id=record.incarnation_id,
+            end_points=record.end_points,
+            features=record.features,
+            rack=record.rack,
+            fenced=record.fenced,
+            in_controlled_shutdown=record.in_controlled_shutdown,
+            directories=record.log_dirs,
+            cordoned_directories=record.cordoned_log_dirs or (),
+            is_migrating_zk_broker=record.is_migrating_zk_broker,
         )
         self.brokers_changed.add(record.broker_id)
 

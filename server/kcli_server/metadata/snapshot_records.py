@@ -59,15 +59,15 @@ def broker_record(broker: Broker) -> records.RegisterBrokerRecord:
     return records.RegisterBrokerRecord(
         broker.broker_id,
         broker.is_migrating_zk_broker,
-        broker.incarnation_id,
-        broker.epoch,
-        broker.end_points,
-        broker.features,
-        broker.rack,
-        broker.fenced,
-        broker.in_controlled_shutdown,
-        broker.directories,
-        broker.cordoned_directories,
+        incarnation_id=broker.incarnation_id,
+        broker_epoch=broker.epoch,
+        end_points=broker.end_points,
+        features=broker.features,
+        rack=broker.rack,
+        fenced=broker.fenced,
+        in_controlled_shutdown=broker.in_controlled_shutdown,
+        log_dirs=broker.directories,
+        cordoned_log_dirs=broker.cordoned_directories,
     )
 
 

@@ -121,7 +121,15 @@ class Connection(asyncio.BufferedProtocol):
         encrypted = transport.get_extra_info("ssl_object")
         certificate = None if encrypted is None else encrypted.getpeercert(binary_form=True)
         port = _address(transport)[1]
-        self._peer = ConnectionPeer(self.host, port, [], certificate, self.close, self._limit_frames, self._mute)
+        self._peer = ConnectionPeer(
+            self.host,
+            port,
+            on_lost=[],
+            certificate=certificate,
+            hang_up=self.close,
+            limit_frames=self._limit_frames,
+            mute=self._mute,
+        )
         self._service = self._make_service(self._peer)
         self._reserve_turn = getattr(self._service, "reserve_turn", None)
         # With a smaller limit, the buffer could hold a complete frame that is too large, which only _serve_next checks.

@@ -97,7 +97,15 @@ class SchemaRegistry:
                 state = self._topic.state
                 max_bytes = self._topic.max_batch_bytes
                 return route.handler(
-                    Call(state, self._cluster_id, route.path, route.query, request.body, known_finding, max_bytes)
+                    Call(
+                        state,
+                        self._cluster_id,
+                        path=route.path,
+                        query=route.query,
+                        body=request.body,
+                        known_finding=known_finding,
+                        max_schema_bytes=max_bytes,
+                    )
                 )
             except Malformed as error:
                 raise RegistryError(Code.BAD_REQUEST, str(error)) from error

@@ -156,12 +156,12 @@ def _tokens(settings: Texts, listener: Listener) -> bearer_tokens.TokenValidator
     audience = _words(mechanism_settings, AUDIENCE)
     accepts_any_audience = not audience and _value(mechanism_settings, ANY_AUDIENCE)
     return token_validators.SignedTokenValidator(
-        published_keys.PublishedKeys(address.read, refresh_s, backoff_s, backoff_max_s, now=is_file),
-        None if accepts_any_audience else audience,
-        mechanism_settings.get(ISSUER) or None,
-        _number(mechanism_settings, "sasl.oauthbearer.clock.skew.seconds"),
-        mechanism_settings.get("sasl.oauthbearer.sub.claim.name", "sub"),
-        mechanism_settings.get("sasl.oauthbearer.scope.claim.name", "scope"),
+        keys=published_keys.PublishedKeys(address.read, refresh_s, backoff_s, backoff_max_s, now=is_file),
+        audience=None if accepts_any_audience else audience,
+        issuer=mechanism_settings.get(ISSUER) or None,
+        skew_s=_number(mechanism_settings, "sasl.oauthbearer.clock.skew.seconds"),
+        subject=mechanism_settings.get("sasl.oauthbearer.sub.claim.name", "sub"),
+        scope=mechanism_settings.get("sasl.oauthbearer.scope.claim.name", "scope"),
     )
 
 

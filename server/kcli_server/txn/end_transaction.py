@@ -81,13 +81,15 @@ def end_transaction(
             return _assign_new_id(manager, now, request.transactional_id, txn, new_id)
         return Decision((), Producer(txn.producer_id, txn.producer_epoch))
     if not request.is_v2:
-        return _prepare_end(manager, now, request, txn, txn.producer_epoch, NO_ID)
+        return _prepare_end(manager, now, request=request, txn=txn, epoch=txn.producer_epoch, next_id=NO_ID)
     if txn.is_epoch_exhausted and new_id is None:
         return Decision((), None)
     if txn.producer_epoch == MAX_EPOCH and request.commit:
         raise Rejected(ErrorCode.PRODUCER_FENCED)  # no client has this epoch
     next_id = new_id if txn.is_epoch_exhausted and new_id is not None else NO_ID
-    return _prepare_end(manager, now, request, txn, min(txn.producer_epoch + 1, MAX_EPOCH), next_id)
+    return _prepare_end(
+        manager, now, request=request, txn=txn, epoch=min(txn.producer_epoch + 1, MAX_EPOCH), next_id=next_id
+    )
 
 
 def _has_previous_epoch(txn: TransactionMetadata, producer: Producer) -> bool:

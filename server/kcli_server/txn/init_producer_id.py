@@ -53,7 +53,9 @@ def init_producer_id(
         if new_id is None:
             return Decision((), None)
         txn = TransactionMetadata(new_id, NO_EPOCH, request.timeout_ms)
-        return _initialize(manager, now, request, txn, Producer(new_id, 0), NO_EPOCH)
+        return _initialize(
+            manager, now, request=request, txn=txn, producer=Producer(new_id, 0), previous_epoch=NO_EPOCH
+        )
     if txn.state in PREPARED:
         raise Rejected(ErrorCode.CONCURRENT_TRANSACTIONS)
     if current is not None and not _has_latest_id(txn, current):
@@ -67,7 +69,9 @@ def init_producer_id(
         if new_id is None:
             return Decision((), None)
         previous_epoch = NO_EPOCH if current is None else current.epoch
-        return _initialize(manager, now, request, txn, Producer(new_id, 0), previous_epoch)
+        return _initialize(
+            manager, now, request=request, txn=txn, producer=Producer(new_id, 0), previous_epoch=previous_epoch
+        )
     return _next_epoch(manager, now, request, txn)
 
 
@@ -94,12 +98,28 @@ def _next_epoch(
 ) -> Decision[InitResult | None]:
     current, epoch = request.current, txn.producer_epoch
     if current is None:
-        return _initialize(manager, now, request, txn, Producer(txn.producer_id, epoch + 1), NO_EPOCH)
+        return _initialize(
+            manager,
+            now,
+            request=request,
+            txn=txn,
+            producer=Producer(txn.producer_id, epoch + 1),
+            previous_epoch=NO_EPOCH,
+        )
     if current.epoch == epoch:
-        return _initialize(manager, now, request, txn, Producer(txn.producer_id, epoch + 1), epoch)
+        return _initialize(
+            manager, now, request=request, txn=txn, producer=Producer(txn.producer_id, epoch + 1), previous_epoch=epoch
+        )
     previous_epoch = manager.previous_epoch(request.transactional_id)
     if current.epoch == previous_epoch:  # it got a new epoch already, but missed the response
-        return _initialize(manager, now, request, txn, Producer(txn.producer_id, epoch), previous_epoch)
+        return _initialize(
+            manager,
+            now,
+            request=request,
+            txn=txn,
+            producer=Producer(txn.producer_id, epoch),
+            previous_epoch=previous_epoch,
+        )
     raise Rejected(ErrorCode.PRODUCER_FENCED)
 
 

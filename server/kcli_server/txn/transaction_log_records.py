@@ -45,7 +45,16 @@ class TransactionLogValue:
 
 def _record_types(written_version: int) -> RecordTypes:
     schema, nested = schemas("TRANSACTIONS")[0], {"transaction_partitions": PartitionsSchema}
-    return RecordTypes(RecordType(0, TransactionLogKey, TransactionLogValue, schema, written_version, nested))
+    return RecordTypes(
+        RecordType(
+            number=0,
+            key=TransactionLogKey,
+            value=TransactionLogValue,
+            schema=schema,
+            written=written_version,
+            nested=nested,
+        )
+    )
 
 
 TYPES = (_record_types(0), _record_types(1))  # by the version that is written

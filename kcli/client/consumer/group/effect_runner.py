@@ -233,9 +233,9 @@ class CoordinatorRequests:
                 self._network.refresh_metadata()
         return self._member.on_consumer_heartbeat(
             now_ms,
-            response.error_code,
-            response.error_message,
-            response.member_epoch,
-            response.heartbeat_interval_ms,
-            target,
+            error=response.error_code,
+            message=response.error_message,
+            epoch=response.member_epoch,
+            interval_ms=response.heartbeat_interval_ms,
+            target=target,
         )

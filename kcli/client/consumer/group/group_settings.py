@@ -62,21 +62,21 @@ class GroupSettings(NamedTuple):
         if heartbeat_ms >= session_ms:
             raise Failure("Heartbeat must be set lower than the session timeout")
         return cls(
-            group,
-            texts.get("group.instance.id"),
-            session_ms,
-            heartbeat_ms,
-            properties.number("max.poll.interval.ms", d.poll_ms, 1),
-            properties.number("max.poll.records", d.poll_records, 1),
-            properties.flag("enable.auto.commit", d.auto_commit),
-            properties.number("auto.commit.interval.ms", d.commit_ms),
-            offset_reset(properties),
-            texts.get("isolation.level") == "read_committed",
-            properties.number("retry.backoff.ms", d.backoff_ms, bits=LONG),
-            protocol,
-            _assignors(texts.get("partition.assignment.strategy")),
-            texts.get("group.remote.assignor"),
-            texts.get("client.rack", "").strip() or None,
+            group=group,
+            instance=texts.get("group.instance.id"),
+            session_ms=session_ms,
+            heartbeat_ms=heartbeat_ms,
+            poll_ms=properties.number("max.poll.interval.ms", d.poll_ms, 1),
+            poll_records=properties.number("max.poll.records", d.poll_records, 1),
+            auto_commit=properties.flag("enable.auto.commit", d.auto_commit),
+            commit_ms=properties.number("auto.commit.interval.ms", d.commit_ms),
+            reset=offset_reset(properties),
+            stable=texts.get("isolation.level") == "read_committed",
+            backoff_ms=properties.number("retry.backoff.ms", d.backoff_ms, bits=LONG),
+            protocol=protocol,
+            assignors=_assignors(texts.get("partition.assignment.strategy")),
+            remote_assignor=texts.get("group.remote.assignor"),
+            rack=texts.get("client.rack", "").strip() or None,
         )
 
 

@@ -37,13 +37,13 @@ class ShareSettings(NamedTuple):
         properties, d = TypedSettings(texts), cls(group)
         mode = TypedSettings({"share.acquire.mode": texts.get("share.acquire.mode", MODES[0]).lower()})
         return cls(
-            group,
-            properties.number("max.poll.records", d.records, 1),
-            properties.number("fetch.max.wait.ms", d.max_wait_ms),
-            properties.number("fetch.min.bytes", d.min_bytes),
-            properties.number("fetch.max.bytes", d.max_bytes),
-            mode.choice("share.acquire.mode", MODES[0], MODES) == MODES[1],
-            properties.flag("check.crcs", d.check_crcs),
-            texts.get("client.rack", "").strip() or None,
-            properties.number("retry.backoff.ms", d.backoff_ms, bits=LONG),
+            group=group,
+            records=properties.number("max.poll.records", d.records, 1),
+            max_wait_ms=properties.number("fetch.max.wait.ms", d.max_wait_ms),
+            min_bytes=properties.number("fetch.min.bytes", d.min_bytes),
+            max_bytes=properties.number("fetch.max.bytes", d.max_bytes),
+            strict=mode.choice("share.acquire.mode", MODES[0], MODES) == MODES[1],
+            check_crcs=properties.flag("check.crcs", d.check_crcs),
+            rack=texts.get("client.rack", "").strip() or None,
+            backoff_ms=properties.number("retry.backoff.ms", d.backoff_ms, bits=LONG),
         )

@@ -82,7 +82,14 @@ def parse_description(document: Any) -> HostsCluster:
         settings = ({"broker.rack": rack} if rack else {}) | settings
         directories = host.get("directories", [cluster.path("data")])
         host_nodes = [
-            _host_node(cluster, all_nodes, node, directories, settings, f"-{node.id}" if index else "")
+            _host_node(
+                cluster,
+                all_nodes,
+                node=node,
+                directories=directories,
+                settings=settings,
+                suffix=f"-{node.id}" if index else "",
+            )
             for index, node in enumerate(nodes_of[name])
         ]
         hosts.append(Host(name, host.get("ssh", name), tuple(host_nodes)))

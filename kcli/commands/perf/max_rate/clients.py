@@ -114,13 +114,13 @@ class _StepProducer:
         return ProducerReport(
             self._timeline,
             written,
-            max(stopped_ms, self._plan.writing_ms) if written == self._timeline.planned else stopped_ms,
-            self._network.throttled,
-            process_busy,
-            machine_busy,
-            self._pauses_ms,
-            self._connections.places,
-            self._connections.round_trip_ms,
+            elapsed_ms=max(stopped_ms, self._plan.writing_ms) if written == self._timeline.planned else stopped_ms,
+            is_throttled=self._network.throttled,
+            process_busy=process_busy,
+            machine_busy=machine_busy,
+            pauses_ms=self._pauses_ms,
+            places=self._connections.places,
+            round_trip_ms=self._connections.round_trip_ms,
         )
 
     def _elapsed_ms(self) -> float:
@@ -250,7 +250,14 @@ def consume(
                 elif elapsed_ms >= plan.warmup_ms and read_ms - batch.head.base_timestamp <= elapsed_ms + 1:
                     add_end_to_end(end_to_end, batch.head, read_ms)
     elapsed_ms = network.now_ms() - start_ms
-    return ConsumerReport(group, arrivals, end_to_end, elapsed_ms, network.throttled, processors.process_busy())
+    return ConsumerReport(
+        group,
+        arrivals,
+        end_to_end=end_to_end,
+        elapsed_ms=elapsed_ms,
+        is_throttled=network.throttled,
+        process_busy=processors.process_busy(),
+    )
 
 
 def _check_append_time(workload: Workload, topic: str) -> None:

@@ -187,22 +187,36 @@ def make_group_runtime(
 
     def make_shard(index: int) -> GroupCoordinatorShard:
         return GroupCoordinatorShard(
-            settings,
-            lambda: image().topics,
-            lambda group_id: consumer_group_settings(settings.consumer, broker_settings(), group_config(group_id)),
-            lambda group_id: share_group_settings(settings.share, broker_settings(), group_config(group_id)),
-            lambda group_id: streams_group_settings(settings.streams, broker_settings(), group_config(group_id)),
-            counts,
+            settings=settings,
+            topics=lambda: image().topics,
+            consumer_settings_of=lambda group_id: consumer_group_settings(
+                settings.consumer, broker_settings(), group_config(group_id)
+            ),
+            share_settings_of=lambda group_id: share_group_settings(
+                settings.share, broker_settings(), group_config(group_id)
+            ),
+            streams_settings_of=lambda group_id: streams_group_settings(
+                settings.streams, broker_settings(), group_config(group_id)
+            ),
+            counts=counts,
         )
 
-    reader = CoordinatorLogReader(environment.node_id, OFFSETS_TOPIC, find, image, connections, clock, load_bytes)
+    reader = CoordinatorLogReader(
+        node_id=environment.node_id,
+        topic=OFFSETS_TOPIC,
+        find=find,
+        image=image,
+        connections=connections,
+        clock=clock,
+        load_bytes=load_bytes,
+    )
     return CoordinatorRuntime(
-        OFFSETS_TOPIC,
-        make_shard,
-        clock,
-        coordinator_settings,
-        config.number("offsets.topic.num.partitions"),
-        resolve,
+        topic=OFFSETS_TOPIC,
+        make_core=make_shard,
+        clock=clock,
+        settings=coordinator_settings,
+        partitions=config.number("offsets.topic.num.partitions"),
+        perform=resolve,
         migration=LegacyGroupMigration(reader, clock, load_bytes),
         counts=counts,
     )

@@ -67,16 +67,16 @@ class ShareCoordinator:
 
         settings = ShareCoordinatorSettings(number("share.coordinator.snapshot.update.records.per.snapshot"))
         self.shards: CoordinatorRuntime[ShareCoordinatorShard] = CoordinatorRuntime(
-            SHARE_STATE_TOPIC,
-            lambda index: ShareCoordinatorShard(settings, exists),
-            clock,
-            CoordinatorSettings(
+            topic=SHARE_STATE_TOPIC,
+            make_core=lambda index: ShareCoordinatorShard(settings, exists),
+            clock=clock,
+            settings=CoordinatorSettings(
                 number("share.coordinator.load.buffer.size"),
                 number("share.coordinator.write.timeout.ms"),
                 number("share.coordinator.state.topic.compression.codec"),
             ),
-            number("share.coordinator.state.topic.num.partitions"),
-            _delete_before,
+            partitions=number("share.coordinator.state.topic.num.partitions"),
+            perform=_delete_before,
         )
 
     def delete_states(self, delta: Delta) -> None:

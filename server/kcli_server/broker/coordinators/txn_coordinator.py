@@ -60,14 +60,16 @@ class TxnCoordinator:
         self._markers = TxnMarkerSender(config.node_id, image, peers, markers.write)
         counts: Counter[str] = Counter()
         self.shards: CoordinatorRuntime[TransactionCoordinatorShard] = CoordinatorRuntime(
-            TRANSACTIONS_TOPIC,
-            lambda index: TransactionCoordinatorShard(
+            topic=TRANSACTIONS_TOPIC,
+            make_core=lambda index: TransactionCoordinatorShard(
                 self._settings, self.transaction_version, lambda id_: self.shards.partition_for(id_) == index, counts
             ),
-            clock,
-            CoordinatorSettings(number("transaction.state.log.load.buffer.size"), number("request.timeout.ms")),
-            number("transaction.state.log.num.partitions"),
-            self._perform,
+            clock=clock,
+            settings=CoordinatorSettings(
+                number("transaction.state.log.load.buffer.size"), number("request.timeout.ms")
+            ),
+            partitions=number("transaction.state.log.num.partitions"),
+            perform=self._perform,
             counts=counts,
         )
 

@@ -38,7 +38,14 @@ class ReplicaDirectories:
         self._assignments = assignments
         max_moves = environment.config.values["num.replica.alter.log.dirs.threads"] or len(self._logs.dirs)
         assert isinstance(max_moves, int)
-        self.moves = ReplicaMoves(self._logs, throttle, environment.clock, max_moves, self._directory_changed, moved)
+        self.moves = ReplicaMoves(
+            self._logs,
+            throttle,
+            clock=environment.clock,
+            max_moves=max_moves,
+            claim_changed=self._directory_changed,
+            moved=moved,
+        )
 
     def close(self) -> None:
         self.moves.close()

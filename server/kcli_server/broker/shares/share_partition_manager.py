@@ -54,12 +54,12 @@ class SharePartitionManager:
             share_partition = SharePartitionLeader(
                 group_id,
                 partition,
-                self._states,
-                lambda: self._limits(group_id),
-                lambda partition: self._first_offset(group_id, partition),
-                self._write_dead_letters,
-                self._clock,
-                self._forget,
+                states=self._states,
+                limits=lambda: self._limits(group_id),
+                first_offset=lambda partition: self._first_offset(group_id, partition),
+                write_dead_letters=self._write_dead_letters,
+                clock=self._clock,
+                closed=self._forget,
             )
             self._share_partitions.setdefault(key, {})[group_id] = share_partition
         share_partition.retiring = False

@@ -147,12 +147,12 @@ class ClassicGroup:
             protocol_data=(self.protocol or "") if is_stable else "",
             members=[
                 DescribedGroupMember(
-                    member.member_id,
-                    member.instance_id,
-                    member.client_id,
-                    member.client_host,
-                    member.metadata(self.protocol) if is_stable else b"",
-                    member.assignment,
+                    member_id=member.member_id,
+                    group_instance_id=member.instance_id,
+                    client_id=member.client_id,
+                    client_host=member.client_host,
+                    member_metadata=member.metadata(self.protocol) if is_stable else b"",
+                    member_assignment=member.assignment,
                 )
                 for member in self.members.values()
             ],
@@ -350,28 +350,35 @@ class ClassicGroup:
             MemberMetadata(
                 member.member_id,
                 member.client_id,
-                member.client_host,
-                member.session_timeout_ms,
-                member.metadata(self.protocol),
-                member.assignment if assignments is None else assignments.get(member.member_id, b""),
-                member.rebalance_timeout_ms,
-                member.instance_id,
+                client_host=member.client_host,
+                session_timeout=member.session_timeout_ms,
+                subscription=member.metadata(self.protocol),
+                assignment=member.assignment if assignments is None else assignments.get(member.member_id, b""),
+                rebalance_timeout=member.rebalance_timeout_ms,
+                group_instance_id=member.instance_id,
             )
             for member in self.members.values()
         )
         value = GroupMetadataValue(
-            self.protocol_type or "",
-            self.generation if generation is None else generation,
-            self.protocol,
-            self.leader,
-            members,
-            self.state_timestamp_ms,
+            protocol_type=self.protocol_type or "",
+            generation=self.generation if generation is None else generation,
+            protocol=self.protocol,
+            leader=self.leader,
+            members=members,
+            current_state_timestamp=self.state_timestamp_ms,
         )
         return CLASSIC_GROUP_TYPES.entry(GroupMetadataKey(self.group_id), value)
 
     def empty_record(self) -> Entry:
         """The record of a group that no member has joined yet, so that it exists after a failover, too."""
-        value = GroupMetadataValue("", 0, None, None, (), self.state_timestamp_ms)
+        value = GroupMetadataValue(
+            protocol_type="",
+            generation=0,
+            protocol=None,
+            leader=None,
+            members=(),
+            current_state_timestamp=self.state_timestamp_ms,
+        )
         return CLASSIC_GROUP_TYPES.entry(GroupMetadataKey(self.group_id), value)
 
     def tombstones(self) -> list[Entry]:
@@ -397,14 +404,14 @@ class ClassicGroup:
         group.protocol = value.protocol
         for row in value.members:
             member = ClassicGroupMember(
-                row.member_id,
-                row.group_instance_id,
-                row.client_id,
-                row.client_host,
-                row.session_timeout if row.rebalance_timeout < 0 else row.rebalance_timeout,
-                row.session_timeout,
-                [(value.protocol or "", bytes(row.subscription))],
-                bytes(row.assignment),
+                member_id=row.member_id,
+                instance_id=row.group_instance_id,
+                client_id=row.client_id,
+                client_host=row.client_host,
+                rebalance_timeout_ms=row.session_timeout if row.rebalance_timeout < 0 else row.rebalance_timeout,
+                session_timeout_ms=row.session_timeout,
+                protocols=[(value.protocol or "", bytes(row.subscription))],
+                assignment=bytes(row.assignment),
             )
             group.add_member(member, value.protocol_type)
         group.leader = value.leader

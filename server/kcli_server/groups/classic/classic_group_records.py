@@ -41,6 +41,11 @@ class GroupMetadataValue:
 
 
 GROUP_METADATA = RecordType(
-    2, GroupMetadataKey, GroupMetadataValue, schemas("GROUPS")[2], 3, {"members": MemberMetadata}
+    number=2,
+    key=GroupMetadataKey,
+    value=GroupMetadataValue,
+    schema=schemas("GROUPS")[2],
+    written=3,
+    nested={"members": MemberMetadata},
 )
 CLASSIC_GROUP_TYPES = RecordTypes(GROUP_METADATA)

@@ -94,13 +94,13 @@ def _new_member(
     request: JoinGroupRequest, protocols: Protocols, caller: JoinGroupCaller, member_id: str
 ) -> ClassicGroupMember:
     return ClassicGroupMember(
-        member_id,
-        request.group_instance_id,
-        caller.client_id,
-        caller.client_host,
-        request.rebalance_timeout_ms,
-        request.session_timeout_ms,
-        protocols,
+        member_id=member_id,
+        instance_id=request.group_instance_id,
+        client_id=caller.client_id,
+        client_host=caller.client_host,
+        rebalance_timeout_ms=request.rebalance_timeout_ms,
+        session_timeout_ms=request.session_timeout_ms,
+        protocols=protocols,
     )
 
 

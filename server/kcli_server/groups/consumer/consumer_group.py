@@ -179,15 +179,15 @@ class ConsumerGroup(ReconcilingGroup[ConsumerGroupMember]):
             DescribedMember(
                 member.member_id,
                 member.instance_id,
-                member.rack_id,
-                member.epoch,
-                member.client_id,
-                member.client_host,
-                list(member.topic_names),
-                member.regex,
-                assignment((*member.assigned, *member.revoking)),
-                assignment(self.target_assignment(member.member_id)),
-                MODERN_MEMBER if member.classic_metadata is None else CLASSIC_MEMBER,
+                rack_id=member.rack_id,
+                member_epoch=member.epoch,
+                client_id=member.client_id,
+                client_host=member.client_host,
+                subscribed_topic_names=list(member.topic_names),
+                subscribed_topic_regex=member.regex,
+                assignment=assignment((*member.assigned, *member.revoking)),
+                target_assignment=assignment(self.target_assignment(member.member_id)),
+                member_type=MODERN_MEMBER if member.classic_metadata is None else CLASSIC_MEMBER,
             )
             for member in self.members.values()
         ]

@@ -68,13 +68,13 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
         return records.ConsumerMemberValue(
             self.instance_id,
             self.rack_id,
-            self.client_id,
-            self.client_host,
-            self.topic_names,
-            self.regex,
-            self.rebalance_timeout_ms,
-            self.assignor,
-            self.classic_metadata,
+            client_id=self.client_id,
+            client_host=self.client_host,
+            subscribed_topic_names=self.topic_names,
+            subscribed_topic_regex=self.regex,
+            rebalance_timeout_ms=self.rebalance_timeout_ms,
+            server_assignor=self.assignor,
+            classic_member_metadata=self.classic_metadata,
         )
 
     def to_current_value(self) -> records.ConsumerCurrentValue:

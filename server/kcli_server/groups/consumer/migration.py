@@ -149,11 +149,13 @@ def downgrade_to_classic_group(
         classic_member = ClassicGroupMember(
             member.member_id,
             member.instance_id,
-            member.client_id,
-            member.client_host,
-            member.rebalance_timeout_ms,
-            member.classic_metadata.session_timeout_ms,
-            [(protocol.name, bytes(protocol.metadata)) for protocol in member.classic_metadata.supported_protocols],
+            client_id=member.client_id,
+            client_host=member.client_host,
+            rebalance_timeout_ms=member.rebalance_timeout_ms,
+            session_timeout_ms=member.classic_metadata.session_timeout_ms,
+            protocols=[
+                (protocol.name, bytes(protocol.metadata)) for protocol in member.classic_metadata.supported_protocols
+            ],
         )
         classic_group.add_member(classic_member, CONSUMER_PROTOCOL)
     classic_group.protocol = classic_group.elect_protocol()

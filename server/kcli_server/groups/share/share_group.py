@@ -197,11 +197,11 @@ class ShareGroup(ModernGroup[ShareGroupMember]):
             DescribedMember(
                 member.member_id,
                 member.rack_id,
-                member.epoch,
-                member.client_id,
-                member.client_host,
-                list(member.topic_names),
-                assignment(member.assigned),
+                member_epoch=member.epoch,
+                client_id=member.client_id,
+                client_host=member.client_host,
+                subscribed_topic_names=list(member.topic_names),
+                assignment=assignment(member.assigned),
             )
             for member in self.members.values()
         ]

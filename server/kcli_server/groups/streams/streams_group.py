@@ -163,7 +163,17 @@ class StreamsGroup(ReconcilingGroup[StreamsGroupMember]):
                 if value is not None:
                     self._set_member(self._get_member(member_id).with_assignment(value))
                 elif member_id in self.members:
-                    no_assignment = records.StreamsCurrentValue(0, 0, 1, (), (), (), (), (), ())
+                    no_assignment = records.StreamsCurrentValue(
+                        member_epoch=0,
+                        previous_member_epoch=0,
+                        state=1,
+                        active_tasks=(),
+                        standby_tasks=(),
+                        warmup_tasks=(),
+                        active_tasks_pending_revocation=(),
+                        standby_tasks_pending_revocation=(),
+                        warmup_tasks_pending_revocation=(),
+                    )
                     self._set_member(self._get_member(member_id).with_assignment(no_assignment))
             case _:
                 super().replay(key, value)

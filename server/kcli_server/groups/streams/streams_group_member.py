@@ -63,13 +63,13 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
         return records.StreamsMemberValue(
             self.instance_id,
             self.rack_id,
-            self.client_id,
-            self.client_host,
-            self.rebalance_timeout_ms,
-            self.topology_epoch,
-            self.process_id,
-            self.endpoint,
-            self.tags,
+            client_id=self.client_id,
+            client_host=self.client_host,
+            rebalance_timeout_ms=self.rebalance_timeout_ms,
+            topology_epoch=self.topology_epoch,
+            process_id=self.process_id,
+            user_endpoint=self.endpoint,
+            client_tags=self.tags,
         )
 
     def with_assignment(self, value: records.StreamsCurrentValue) -> "StreamsGroupMember":

@@ -150,10 +150,10 @@ class StreamsGroupUpdate(ModernGroupUpdate[StreamsGroupMember]):
             records.StreamsEpochValue(
                 self.epoch,
                 metadata_hash,
-                validated_epoch,
-                [records.Pair(*pair) for pair in sorted(configs.items())],
-                described_epoch,
-                self.group.undescribed_epoch,
+                validated_topology_epoch=validated_epoch,
+                last_assignment_configs=[records.Pair(*pair) for pair in sorted(configs.items())],
+                stored_description_topology_epoch=described_epoch,
+                failed_description_topology_epoch=self.group.undescribed_epoch,
             ),
         )
 

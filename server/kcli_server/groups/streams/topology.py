@@ -24,13 +24,13 @@ def _subtopology(row: heartbeat_messages.Subtopology) -> records.Subtopology:
         for group in row.copartition_groups
     )
     return records.Subtopology(
-        row.subtopology_id,
-        tuple(row.source_topics),
-        tuple(row.source_topic_regex),
-        tuple(map(_topic, row.state_changelog_topics)),
-        tuple(row.repartition_sink_topics),
-        tuple(map(_topic, row.repartition_source_topics)),
-        tuple(groups),
+        subtopology_id=row.subtopology_id,
+        source_topics=tuple(row.source_topics),
+        source_topic_regex=tuple(row.source_topic_regex),
+        state_changelog_topics=tuple(map(_topic, row.state_changelog_topics)),
+        repartition_sink_topics=tuple(row.repartition_sink_topics),
+        repartition_source_topics=tuple(map(_topic, row.repartition_source_topics)),
+        copartition_groups=tuple(groups),
     )
 
 

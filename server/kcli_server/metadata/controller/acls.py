@@ -111,13 +111,13 @@ def delete_acls(image: Image, request: DeleteAclsRequest) -> ControllerResult[De
         by_name.setdefault(acl.resource_name, []).append(acl)
     for row in request.filters:
         acl_filter = AclFilter(
-            row.resource_type_filter,
-            row.resource_name_filter,
-            row.pattern_type_filter,
-            row.principal_filter,
-            row.host_filter,
-            row.operation,
-            row.permission_type,
+            resource=row.resource_type_filter,
+            name=row.resource_name_filter,
+            pattern=row.pattern_type_filter,
+            principal=row.principal_filter,
+            host=row.host_filter,
+            operation=row.operation,
+            permission=row.permission_type,
         )
         try:
             acl_filter.check()
@@ -139,15 +139,15 @@ def delete_acls(image: Image, request: DeleteAclsRequest) -> ControllerResult[De
 def _response_rows(acls: Sequence[AccessControlEntryRecord]) -> list[DeleteAclsMatchingAcl]:
     return [
         DeleteAclsMatchingAcl(
-            ErrorCode.NONE,
-            None,
-            acl.resource_type,
-            acl.resource_name,
-            acl.pattern_type,
-            acl.principal,
-            acl.host,
-            acl.operation,
-            acl.permission_type,
+            error_code=ErrorCode.NONE,
+            error_message=None,
+            resource_type=acl.resource_type,
+            resource_name=acl.resource_name,
+            pattern_type=acl.pattern_type,
+            principal=acl.principal,
+            host=acl.host,
+            operation=acl.operation,
+            permission_type=acl.permission_type,
         )
         for acl in acls
     ]
@@ -174,14 +174,14 @@ def _acl_record(creation: AclCreation) -> AccessControlEntryRecord:
             "from the principal name)",
         )
     return AccessControlEntryRecord(
-        ZERO_UUID,
-        creation.resource_type,
-        creation.resource_name,
-        creation.resource_pattern_type,
-        creation.principal,
-        creation.host,
-        creation.operation,
-        creation.permission_type,
+        id=ZERO_UUID,
+        resource_type=creation.resource_type,
+        resource_name=creation.resource_name,
+        pattern_type=creation.resource_pattern_type,
+        principal=creation.principal,
+        host=creation.host,
+        operation=creation.operation,
+        permission_type=creation.permission_type,
     )
 
 

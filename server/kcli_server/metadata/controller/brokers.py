@@ -72,13 +72,15 @@ def register_broker(
     former = image.brokers.get(broker_id)
     same = former if former is not None and former.incarnation_id == request.incarnation_id else None
     record = RegisterBrokerRecord(
-        broker_id,
-        False,
-        request.incarnation_id,
-        new_epoch if same is None else same.epoch,
-        tuple(EndPoint(row.name, row.host, row.port, row.security_protocol) for row in request.listeners),
-        tuple(FeatureRange(row.name, row.min_supported_version, row.max_supported_version) for row in request.features),
-        request.rack,
+        broker_id=broker_id,
+        is_migrating_zk_broker=False,
+        incarnation_id=request.incarnation_id,
+        broker_epoch=new_epoch if same is None else same.epoch,
+        end_points=tuple(EndPoint(row.name, row.host, row.port, row.security_protocol) for row in request.listeners),
+        features=tuple(
+            FeatureRange(row.name, row.min_supported_version, row.max_supported_version) for row in request.features
+        ),
+        rack=request.rack,
         fenced=same is None or same.fenced,
         in_controlled_shutdown=same is not None and same.in_controlled_shutdown,
         log_dirs=tuple(map(DirectoryId, request.log_dirs)),

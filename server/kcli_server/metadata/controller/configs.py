@@ -213,7 +213,7 @@ def _alter_resource(
 def new_topic_config_records(image: Image, static: StaticSettings, name: str, overrides: Changes) -> tuple[Record, ...]:
     """The settings of a topic that is being created. Raises Rejected(INVALID_CONFIG)."""
     values = {key: value for key, value in overrides.items() if value is not None}
-    _check_values(image, static, ResourceType.TOPIC, name, values, overrides)
+    _check_values(image, static, type_=ResourceType.TOPIC, name=name, new_values=values, changes=overrides)
     return tuple(_config_records(image, ResourceType.TOPIC, name, {}, overrides))
 
 

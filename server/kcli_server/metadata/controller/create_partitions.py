@@ -78,6 +78,13 @@ def _new_partition_records(
         )
     replication_factor = len(topic.partitions[0].replicas)
     if request.assignments is None:
-        return place_partitions(image, topic.topic_id, current_count, new_count, replication_factor, random_below)
+        return place_partitions(
+            image,
+            topic.topic_id,
+            first_index=current_count,
+            count=new_count,
+            replication_factor=replication_factor,
+            random_below=random_below,
+        )
     replica_lists = [assignment.broker_ids for assignment in request.assignments]
     return assign_partitions(image, topic.topic_id, current_count, replica_lists, replication_factor)

@@ -54,7 +54,15 @@ def create_token(
     max_timestamp_ms = now_ms + min(lifetimes.max_lifetime_ms, max_lifetime_ms)
     expiry_ms = min(max_timestamp_ms, now_ms + lifetimes.expiry_ms)
     renewer_names = tuple(f"{renewer.principal_type}:{renewer.principal_name}" for renewer in renewers)
-    record = DelegationTokenRecord(owner, requester, renewer_names, now_ms, max_timestamp_ms, expiry_ms, new_id())
+    record = DelegationTokenRecord(
+        owner,
+        requester,
+        renewers=renewer_names,
+        issue_timestamp=now_ms,
+        max_timestamp=max_timestamp_ms,
+        expiration_timestamp=expiry_ms,
+        token_id=new_id(),
+    )
     owner_type, _, owner_name = owner.partition(":")
     requester_type, _, requester_name = requester.partition(":")
     response = CreateDelegationTokenResponse(

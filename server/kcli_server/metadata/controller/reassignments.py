@@ -111,7 +111,9 @@ def _reassign(
         return None
     target = _target_replicas(image, partition, requested)
     partition_rules = rules.for_partition(partition, Election.ONLINE)
-    return change_partition(topic.topic_id, index, partition, partition.isr, partition_rules, target)
+    return change_partition(
+        topic.topic_id, index, partition=partition, isr=partition.isr, rules=partition_rules, target=target
+    )
 
 
 class _TopicRules:

@@ -50,7 +50,9 @@ def assign_directories(
             for row in topic.partitions:
                 topic_id, index, code = TopicId(topic.topic_id), row.partition_index, ErrorCode.NONE
                 try:
-                    changes = _assign_directory(image, static, broker_id, directory.id, topic_id, index)
+                    changes = _assign_directory(
+                        image, static, broker_id=broker_id, directory=directory.id, topic_id=topic_id, index=index
+                    )
                 except Rejected as error:
                     changes, code = (), error.code
                 image = apply_records(image, changes)

@@ -155,7 +155,9 @@ def _partition_records(
     if count > max_partitions:
         raise Rejected(ErrorCode.POLICY_VIOLATION, TOO_MANY)
     replication_factor = _or_default(topic.replication_factor, settings.value("default.replication.factor"))
-    return place_partitions(image, topic_id, 0, count, replication_factor, random_below)
+    return place_partitions(
+        image, topic_id, first_index=0, count=count, replication_factor=replication_factor, random_below=random_below
+    )
 
 
 def _or_default(requested: int, default: object) -> int:
