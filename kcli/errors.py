@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
 SUCCESS = 0
 FAILED = 1
+OUT_OF_MEMORY = 3  # only between the monitor and the queries that it starts
 INTERRUPTED = 130
 FEW = 5  # names in a message
 CONTROLLER_ADDRESS = "This is a controller's address. Specify the address of a broker."
@@ -59,6 +60,10 @@ class Setup(Failure):
     """Settings, files or addresses with which a command cannot start."""
 
     framed = False
+
+
+class UnreadableFile(Setup):
+    """A file with connection configs cannot be read."""
 
 
 class ClusterChanged(Setup):

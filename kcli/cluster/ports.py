@@ -7,6 +7,7 @@ import errno
 import os
 import random
 import socket
+import struct
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
@@ -17,14 +18,16 @@ from kcli.client.transport.deadlines import Deadline, receive, send
 from kcli.cluster.node_settings import FIRST_CONNECTION_PORT
 from kcli.errors import Failure
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.frames import RequestHeader, request_frame
+from kcli_protocol.frames import RequestHeader, decode_first_api_versions, decode_response_header, request_frame
+from kcli_protocol.primitives import Malformed
 from kcli_server.model.cluster_folder import CONTROL_CLIENT_ID
 
 RESPONSE_S = 1.0
-# ApiVersions version 0, correlation id 0. No fault rule applies to its client id.
-API_VERSIONS = request_frame(RequestHeader(ApiKey.API_VERSIONS, 0, 0, CONTROL_CLIENT_ID), b"")
+CORRELATION_ID = 0
+# ApiVersions version 0. No fault rule applies to its client id.
+API_VERSIONS = request_frame(RequestHeader(ApiKey.API_VERSIONS, 0, CORRELATION_ID, CONTROL_CLIENT_ID), b"")
 # DescribeCluster version 0, as above, without the authorized operations.
-DESCRIBE_CLUSTER = request_frame(RequestHeader(ApiKey.DESCRIBE_CLUSTER, 0, 0, CONTROL_CLIENT_ID), bytes(2))
+DESCRIBE_CLUSTER = request_frame(RequestHeader(ApiKey.DESCRIBE_CLUSTER, 0, CORRELATION_ID, CONTROL_CLIENT_ID), bytes(2))
 MAX_RESPONSE_BYTES = 1 << 20
 # Socket states in /proc/net/tcp.
 LISTEN = "0A"
@@ -177,7 +180,14 @@ def _describe_process(pid: str) -> str:
 def answers_api_versions(host: str, port: int, login: Mapping[str, str] = {}) -> bool:
     """Whether a broker or controller at this address answers ApiVersions to a client with the settings `login`."""
     response = _response(host, port, login, API_VERSIONS)
-    return response is not None and response[:2] == bytes(2)  # no error
+    if response is None:
+        return False
+    try:
+        _, body_at = decode_response_header(response, 0)
+        error_code, _ = decode_first_api_versions(response[body_at:])
+    except struct.error:
+        return False
+    return not error_code
 
 
 def broker_identity(host: str, port: int, login: Mapping[str, str] = {}) -> tuple[str, int] | None:
@@ -186,15 +196,20 @@ def broker_identity(host: str, port: int, login: Mapping[str, str] = {}) -> tupl
     The node id is that of the controller in the response: a kcli broker names itself there, one of Apache Kafka any.
     """
     response = _response(host, port, login, DESCRIBE_CLUSTER)
-    # Tags, throttle time, error code, no error message; then the length of the cluster id plus one, and the id.
-    if response is None or len(response) < 9 or response[5:8] != bytes(3):
+    if response is None:
         return None
-    end = 9 + response[8] - 1
-    return response[9:end].decode(errors="replace"), int.from_bytes(response[end : end + 4], signed=True)
+    from kcli_protocol import api  # most commands never get here
+
+    try:
+        _, body_at = decode_response_header(response, api.header_versions(ApiKey.DESCRIBE_CLUSTER, 0)[1])
+        cluster = api.decode_response(ApiKey.DESCRIBE_CLUSTER, 0, response, body_at)
+    except Malformed:
+        return None
+    return None if cluster.error_code else (cluster.cluster_id, cluster.controller_id)
 
 
 def _response(host: str, port: int, login: Mapping[str, str], request: bytes) -> bytes | None:
-    """What follows the correlation id in the response to a request; None if no valid one comes within RESPONSE_S."""
+    """Return the response to a request with its header, or None if no valid response arrives within RESPONSE_S."""
     deadline = Deadline(RESPONSE_S)
     try:
         with _connect(host, port, login) as connection:
@@ -205,7 +220,7 @@ def _response(host: str, port: int, login: Mapping[str, str], request: bytes) ->
             response = bytes(receive(connection, size, deadline))
     except (OSError, Failure):
         return None
-    return response[4:] if response[:4] == bytes(4) else None
+    return response if decode_response_header(response, 0)[0] == CORRELATION_ID else None
 
 
 def _connect(host: str, port: int, login: Mapping[str, str]) -> socket.socket:

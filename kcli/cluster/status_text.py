@@ -148,11 +148,17 @@ def _wrapped(lines: str) -> str:
 
 
 def summary(
-    active: int | None, partitions: int | None, under_replicated: int, without_leader: int, running: int
+    active: int | None,
+    partitions: int | None,
+    under_replicated: int,
+    without_leader: int,
+    running: int,
+    *,
+    start_command: str = "kcli cluster up",
 ) -> str:
     """A line about the cluster as a whole. `partitions` is None if no broker reports them."""
     if not running:
-        return "No node runs: kcli cluster up starts them.\n"
+        return f"No node runs: {start_command} starts them.\n"
     controller = f"{ACTIVE} active controller: {active}" if active is not None else "no active controller is known"
     if partitions is None:
         return f"{controller}; no broker reports the partitions\n"

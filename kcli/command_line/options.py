@@ -79,6 +79,7 @@ __all__ = [
     "open_admin",
     "output",
     "output_format",
+    "run_command",
     "run_for_report",
     "setting_names",
     "shows_terminal_view",
@@ -139,6 +140,14 @@ def report_journal_entry(entry: str | None) -> None:
     """Add the field `journal` to the data of the running command: the id for `kcli undo`, or None without an entry."""
     if context := click.get_current_context(silent=True):
         context.meta[JOURNAL_ENTRY] = entry or context.meta.get(JOURNAL_ENTRY)
+
+
+def run_command(command: click.Command, name: str, words: Sequence[str]) -> int:
+    """Run another command of kcli in this process, and return its exit code."""
+    command.name = name
+    with command.make_context(name, [*words], click.get_current_context().find_root()) as context:
+        exit_code: int | None = command.invoke(context)
+    return exit_code or 0
 
 
 def run_for_report(command: click.Command, name: str, words: Sequence[str]) -> Report:

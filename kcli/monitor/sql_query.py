@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from typing import IO
 
 from kcli.client.connection.registry_settings import URL
-from kcli.errors import Failure, Usage
+from kcli.errors import OUT_OF_MEMORY, Failure, Usage
 from kcli.monitor import limited_process
 from kcli.monitor.command_process import kcli_arguments, unnamed_file
 from kcli.monitor.forms.command import Fields, text
@@ -30,9 +30,6 @@ PYTHON_VARIABLES = re.compile(r"PYTHON(PATH|HOME)|(DY)?LD_LIBRARY_PATH")
 LOGIN_VARIABLES = re.compile(r"HOME|PATH|KAFKA_OPTS|AWS_\w+|KRB5\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|no)_proxy)")
 # Libraries would otherwise reserve memory in advance, some of it for each processor.
 SMALL_LIBRARIES = {"ARROW_DEFAULT_MEMORY_POOL": "system", "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "2"}
-OUT_OF_MEMORY = re.compile(r"^(Out of Memory Error|There is not enough memory)|bad_alloc", re.MULTILINE)
-# It tells a user at a terminal what to wait for.
-ANNOUNCEMENT = re.compile(r"^Reading .* from \d+ partitions? of .*\n?", re.MULTILINE)
 NARROW_IT = "Narrow it by timestamp, partition or offset, or run it in a terminal."
 
 
@@ -54,8 +51,8 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
                 return
         exit_code = process.wait()
         messages.seek(0)
-        message = ANNOUNCEMENT.sub("", messages.read(MAX_MESSAGE_BYTES).decode(errors="replace")).strip()
-        if exit_code < 0 or (exit_code and OUT_OF_MEMORY.search(message)):
+        message = messages.read(MAX_MESSAGE_BYTES).decode(errors="replace").strip()
+        if exit_code < 0 or exit_code == OUT_OF_MEMORY:
             raise Usage("The query needs more memory or temporary files than the monitor allows", NARROW_IT)
         if exit_code:
             raise Usage(message or f"kcli sql has ended with exit code {exit_code}")
@@ -63,7 +60,9 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
 
 
 def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources: ExitStack) -> subprocess.Popen[bytes]:
-    arguments, settings = kcli_arguments(("sql", *LIMITS, "--output", "json", "-"), cluster.connection, resources)
+    arguments, settings = kcli_arguments(
+        ("sql", "--for-monitor", *LIMITS, "--output", "json", "-"), cluster.connection, resources
+    )
     try:
         stdin = resources.enter_context(unnamed_file(query))
         # The monitor removes the temporary files, which a killed process would leave.

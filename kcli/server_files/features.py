@@ -34,6 +34,10 @@ def first_release(name: str, level: int) -> str | None:
     return None
 
 
+class UnsupportedLevel(Failure):
+    """A known feature does not have the requested level."""
+
+
 def dependencies(name: str, level: int) -> tuple[FeatureLevel, tuple[FeatureLevel, ...]]:
     """A feature level, and the levels that it depends on. Raises Failure: no such feature or level."""
     if name == METADATA_VERSION:
@@ -43,7 +47,7 @@ def dependencies(name: str, level: int) -> tuple[FeatureLevel, tuple[FeatureLeve
     if name not in FEATURES:
         raise Failure(f"Unknown feature: {name}")
     if not 0 <= level <= FEATURES[name].highest:
-        raise Failure(f"Feature level {level} is not supported for feature {name}")
+        raise UnsupportedLevel(f"Feature level {level} is not supported for feature {name}")
     needs = FEATURES[name].needs.get(level, {})
     return FeatureLevel(name, level), tuple(FeatureLevel(*needed, _release(*needed)) for needed in needs.items())
 

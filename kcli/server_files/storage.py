@@ -76,9 +76,9 @@ def parse_node(text: str | bytes, path: str, extra: Mapping[str, str] | None = N
     Raises Failure.
     """
     try:
-        config = node_config.load(text, path, extra, properties.provider_sources())
+        config = node_config.load(text, path, extra, properties.provider_sources(), override_option="--config")
     except node_config.ConfigError as error:
-        raise Failure(str(error).replace("--override ", "--config ")) from error
+        raise Failure(str(error)) from error
     # The address of a controller is the advertised one, or else that of its listener.
     reachable = {listener.name: listener for listener in (*config.listeners, *config.advertised_listeners)}
     controllers = [reachable[name] for name in config.controller_listener_names if name in reachable]

@@ -120,15 +120,21 @@ class NodeConfig:
 
 
 def load(
-    text: str | bytes, path: str, overrides: Mapping[str, str] | None = None, places: ValueSources | None = None
+    text: str | bytes,
+    path: str,
+    overrides: Mapping[str, str] | None = None,
+    places: ValueSources | None = None,
+    *,
+    override_option: str = "--override",
 ) -> NodeConfig:
     """Parse a properties file, given as text or bytes, and apply `--override` values.
 
-    places  where config providers look for values; None: there are no providers
+    places           where config providers look for values; None: there are no providers
+    override_option  the option that error messages give as the source of an override
 
     Raises ConfigError, with all invalid values, or else with the first contradiction between settings.
     """
-    settings, encoding_note = _given(text, path, overrides or {}, places)
+    settings, encoding_note = _given(text, path, overrides or {}, places, override_option)
     config = _Reading(path, settings, _values(path, settings)).config()
     return config if encoding_note is None else replace(config, warnings=(encoding_note, *config.warnings))
 
@@ -162,7 +168,7 @@ class _Given:
 
 
 def _given(
-    text: str | bytes, path: str, overrides: Mapping[str, str], places: ValueSources | None
+    text: str | bytes, path: str, overrides: Mapping[str, str], places: ValueSources | None, override_option: str
 ) -> tuple[dict[str, _Given], str | None]:
     """The settings by name, and a note about the file's encoding if that is ambiguous."""
     try:
@@ -174,7 +180,7 @@ def _given(
         row.name: _Given(row.value, f"{path}:{row.line}", lost=_lost(row, lines) if row.name.endswith(PATTERNS) else "")
         for row in rows
     }
-    given |= {name: _Given(value, f"--override {name}={value}") for name, value in overrides.items()}
+    given |= {name: _Given(value, f"{override_option} {name}={value}") for name, value in overrides.items()}
     if places is not None:
         try:
             resolved = config_providers.resolve_values({name: setting.value for name, setting in given.items()}, places)

@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-from kcli.errors import Setup
+from kcli.errors import Setup, UnreadableFile
 from kcli.files import user_folders
 from kcli.text import spelling
 
@@ -143,7 +143,9 @@ def load() -> Contexts:
     try:
         return parse_contexts(data)
     except ValueError as error:
-        raise Setup(f"Cannot read {path()}: {error}", "To recover its readable parts: kcli context repair") from error
+        raise UnreadableFile(
+            f"Cannot read {path()}: {error}", "To recover its readable parts: kcli context repair"
+        ) from error
 
 
 def parse_contexts(data: bytes) -> Contexts:
@@ -244,7 +246,7 @@ def _data() -> bytes:
     except (FileNotFoundError, NotADirectoryError):
         return b""
     except OSError as error:
-        raise Setup(f"Cannot read {path()}: {error.strerror}") from error
+        raise UnreadableFile(f"Cannot read {path()}: {error.strerror}") from error
 
 
 def _text(data: bytes, errors: str = "strict") -> str:

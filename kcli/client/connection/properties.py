@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from kcli.client.connection import Address
-from kcli.errors import Setup
+from kcli.errors import Setup, UnreadableFile
 from kcli.printing import print_message
 
 if TYPE_CHECKING:
@@ -167,4 +167,6 @@ def _loaded(path: str, version: tuple[int, ...]) -> dict[str, str]:
 
 
 def _unreadable(path: str, error: OSError) -> Setup:
-    return Setup(f"Cannot read {path or 'the properties file'}: {error.strerror if path else 'its name is empty'}")
+    return UnreadableFile(
+        f"Cannot read {path or 'the properties file'}: {error.strerror if path else 'its name is empty'}"
+    )

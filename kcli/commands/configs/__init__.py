@@ -17,7 +17,7 @@ from kcli.command_line.options import Given
 from kcli.commands.configs import alter, describe, plan
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.subcommands import SUBCOMMANDS
-from kcli.errors import Failure, Setup, Usage
+from kcli.errors import Failure, Setup, UnreadableFile, Usage
 from kcli.report import Report
 from kcli.text.quantities import explain_setting_units
 
@@ -53,7 +53,7 @@ class _Tool(options.ToolWithSubcommands):
         except Usage:
             raise
         except Failure as failure:
-            if isinstance(failure, Setup) and not failure.message.startswith("Cannot read"):
+            if isinstance(failure, Setup) and not isinstance(failure, UnreadableFile):
                 raise
             failure.message = f"Error while executing config command with args '{ctx.meta[LINE]}'\n{failure.message}"
             raise

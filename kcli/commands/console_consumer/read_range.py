@@ -143,7 +143,8 @@ class ReadRange:
     def _waits_for_key_partitions(self, fetcher: Fetcher, now_ms: float) -> bool:
         self._key_deadline_ms = self._key_deadline_ms or now_ms + KEY_PARTITION_WAIT_MS
         self._drop_finished(fetcher)
-        being_read = self.key_partitions & self._ends.keys() - {*fetcher.leaderless()}
+        unfinished = self.key_partitions.intersection(self._ends)
+        being_read = unfinished.difference(fetcher.leaderless())
         is_starting = self.key_partitions & self._requested and now_ms < self._key_deadline_ms
         self._others_wait = bool(being_read or is_starting)
         if not self._others_wait:

@@ -10,7 +10,8 @@ import os
 
 import click
 
-from kcli.command_line import argparse4j
+from kcli.command_line import argparse4j, options
+from kcli.commands import storage
 from kcli.commands.docker_wrapper import plan
 from kcli.errors import Failure
 from kcli.printing import print_result
@@ -73,7 +74,9 @@ def setup(default_configs_dir: str, mounted_configs_dir: str, final_configs_dir:
         raise Failure(f"CLUSTER_ID is {cluster_id}, with quotes.", "Do not quote values in an env file.")
     rest = ["--ignore-formatted"] if ignore_formatted else []
     try:
-        return _storage(["format", f"--cluster-id={cluster_id}", "-c", final, *rest])
+        return options.run_command(
+            storage.command, "storage", ["format", f"--cluster-id={cluster_id}", "-c", final, *rest]
+        )
     except Failure as failure:
         if not any(name in text for name in ("process.roles", "zookeeper.connect")):
             failure.advice = MISSING_SETTINGS
@@ -94,17 +97,6 @@ def health() -> None:
         answers = ports.answers_api_versions if listener.name.endswith("PLAINTEXT") else ports.accepts_connections
         if not answers(listener.host, listener.port):
             raise Failure(f"Node {server.node} does not respond at {listener.host}:{listener.port}.")
-
-
-def _storage(words: list[str]) -> int:
-    """Run `kcli storage`, through the table of commands."""
-    root = click.get_current_context().find_root()
-    assert isinstance(root.command, click.Group)
-    storage = root.command.get_command(root, "storage")
-    assert storage is not None
-    with storage.make_context("storage", words, parent=root) as context:
-        code: int = storage.invoke(context)
-    return code
 
 
 def _read(path: str) -> str | None:

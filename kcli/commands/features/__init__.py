@@ -41,7 +41,7 @@ def _on_one_line() -> Iterator[None]:
     try:
         yield
     except Usage as usage:
-        if not usage.message.startswith("Command line error: "):
+        if usage.message == usage.original_message:  # an inner command may have added the prefix
             usage.message = f"Command line error: {usage.message}. Type --help for help."
         raise
 
@@ -251,7 +251,7 @@ def feature_dependencies(feature: Sequence[str]) -> Report:
             level, required = features.dependencies(name, number)
         except Failure as failure:
             # The earlier features are still printed, as in Kafka's tool.
-            missing = failure.message.startswith("Feature level ")
+            missing = isinstance(failure, features.UnsupportedLevel)
             failures = (f"No feature:{name} with feature level {number}" if missing else failure.message,)
             break
         text += levels_render.dependencies(level, required)

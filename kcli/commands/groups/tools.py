@@ -36,8 +36,20 @@ def tool_for(connection: Connection, groups: Sequence[str]) -> str:
 
 def run_tool(tool: str, words: Sequence[str]) -> Report:
     """Run a tool on the cluster of this call, and return its report."""
-    root = click.get_current_context().find_root()
-    assert isinstance(root.command, click.Group)
-    command = root.command.get_command(root, tool)
-    assert command is not None
+    command = _import_tool(tool)
+    command.name = tool
     return options.run_for_report(command, tool, words)
+
+
+def _import_tool(tool: str) -> click.Command:
+    if tool == SHARE_TOOL:
+        from kcli.commands import share_groups
+
+        return share_groups.command
+    if tool == STREAMS_TOOL:
+        from kcli.commands import streams_groups
+
+        return streams_groups.command
+    from kcli.commands import consumer_groups
+
+    return consumer_groups.command

@@ -10,7 +10,6 @@ from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.description_file import file_option, read_cluster
-from kcli.commands.hosts.other_commands import run_kcli
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.plan.lost_partitions import partitions_on
 from kcli.commands.hosts.sessions import approve_change
@@ -48,7 +47,7 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
         return SUCCESS
     brokers = list(map(str, host.brokers))
     if dry_run:
-        return run_kcli(["reassign", "drain", *brokers, *bootstrap])
+        return _reassign(["drain", *brokers, *bootstrap])
     approve_change(cluster)
     common_options = ["--watch", *(["--throttle", throttle] if throttle is not None else []), *bootstrap]
     plan_file = os.path.join(user_folders.state_folder(), "hosts", f"{cluster.id}-drain-{name}.json")
@@ -57,11 +56,17 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
         moves = admin.list_partition_reassignments()
     if moves and os.path.exists(plan_file):
         print_message("Resuming the earlier drain.", on_stdout=True)
-        if exit_code := run_kcli(["reassign", "apply", plan_file, *common_options]):
+        if exit_code := _reassign(["apply", plan_file, *common_options]):
             return exit_code
-    words = ["reassign", "drain", *brokers, "--plan-file", plan_file, "--execute", *["--yes"] * yes]
-    if exit_code := run_kcli([*words, *common_options]):
+    words = ["drain", *brokers, "--plan-file", plan_file, "--execute", *["--yes"] * yes]
+    if exit_code := _reassign([*words, *common_options]):
         return exit_code
     if os.path.exists(plan_file):
         os.remove(plan_file)
     return SUCCESS
+
+
+def _reassign(words: list[str]) -> int:
+    from kcli.commands import reassign_partitions  # the other subcommands of `hosts` do not need it
+
+    return options.run_command(reassign_partitions.command, "reassign-partitions", words)

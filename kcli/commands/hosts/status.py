@@ -40,7 +40,8 @@ def status(path: str) -> Report:
         sum((health.under_replicated or {}).values()),
         health.without_leader,
         len(running),
-    ).replace("kcli cluster up", "kcli hosts start")
+        start_command="kcli hosts start",
+    )
     bootstrap = node_settings.bootstrap_servers(cluster.nodes)
     unknown_brokers = query_unknown_brokers(cluster) if quorum else ()
     return Report(

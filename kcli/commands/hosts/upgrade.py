@@ -7,12 +7,12 @@ from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.cluster.cluster_health import connect as connect_admin
 from kcli.cluster.node_settings import bootstrap_servers
 from kcli.command_line import argparse4j, options
+from kcli.commands import features as features_tool
 from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.apply_changes import PlannedChanges
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
 from kcli.commands.hosts.model import KAFKA, HostsCluster
-from kcli.commands.hosts.other_commands import run_kcli
 from kcli.commands.hosts.plan.description import parse_description
 from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import Failure, Usage
@@ -106,5 +106,7 @@ def _enable_features(sessions: Sessions) -> None:
             levels.append(supported[METADATA_VERSION])
     release = features.release_name(min(levels))
     target = ["--feature", f"{METADATA_VERSION}={min(levels)}"] if release is None else ["--release-version", release]
-    if run_kcli(["features", "upgrade", *target, "--bootstrap-server", bootstrap_servers(nodes)]):
+    if options.run_command(
+        features_tool.command, "features", ["upgrade", *target, "--bootstrap-server", bootstrap_servers(nodes)]
+    ):
         raise Failure("The features have not changed.", "See: kcli features describe")

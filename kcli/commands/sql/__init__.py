@@ -13,7 +13,7 @@ import click
 from kcli.client.connection import Connection
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import options
-from kcli.errors import FAILED, SUCCESS, Setup, Usage
+from kcli.errors import FAILED, OUT_OF_MEMORY, SUCCESS, Setup, Usage
 from kcli.files import documents
 from kcli.records.ranges import options as range_options
 from kcli.text import libraries, spelling
@@ -42,6 +42,7 @@ class SqlRequest(NamedTuple):
     memory: str | None
     max_temp_size: str | None
     read_only: bool
+    for_monitor: bool
     yes: bool
 
 
@@ -71,6 +72,8 @@ class SqlRequest(NamedTuple):
 )
 @click.option("--max-temp-size", metavar="SIZE", help="The size limit for temporary files, such as 10GB.")
 @click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
+# The monitor shows standard error to its user, and learns of a lack of memory from the exit code.
+@click.option("--for-monitor", is_flag=True, hidden=True)
 @options.yes
 @options.connection(opened=False)
 @options.gathered(request=SqlRequest)
@@ -97,6 +100,7 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
         max_bytes=range_options.parse_bytes("--max-size", request.max_size),
         rate=range_options.parse_bytes("--limit-rate", request.limit_rate),
         yes=request.yes,
+        announces=not request.for_monitor,
     )
     memory_bytes = range_options.parse_bytes("--memory", request.memory)
     temp_bytes = range_options.parse_bytes("--max-temp-size", request.max_temp_size)
@@ -119,6 +123,10 @@ def command(connection: Connection, query: str | None, output: str, request: Sql
             are_complete = [session.run(statement, read_only=request.read_only) for statement in script]
     except Stopped as stopped:
         return stopped.exit_code
+    except (database.OutOfMemory, MemoryError):
+        if not request.for_monitor:
+            raise
+        return OUT_OF_MEMORY
     return SUCCESS if all(are_complete) else FAILED
 
 

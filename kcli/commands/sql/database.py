@@ -74,6 +74,10 @@ def open_database(memory_bytes: int | None, *, read_only: bool, temp_bytes: int 
         yield database
 
 
+class OutOfMemory(Failure):
+    """DuckDB needs more memory or temporary files than it may use."""
+
+
 @contextmanager
 def running_statement(database: Database) -> Iterator[None]:
     """In this block, DuckDB's errors are raised as Failure, and a signal ends its query and raises Stopped."""
@@ -89,9 +93,9 @@ def running_statement(database: Database) -> Iterator[None]:
     except (duckdb.Error, RuntimeError) as error:
         if signals:  # DuckDB replaces the exception of the signal's handler by one of its own
             raise Stopped(signals[0]) from None
-        if isinstance(error, duckdb.OutOfMemoryException):
+        if isinstance(error, duckdb.OutOfMemoryException) or "bad_alloc" in str(error):
             advice = "Increase --memory, or set TMPDIR to a directory with more free space."
-            raise Failure(str(error).partition("\n")[0], advice) from error
+            raise OutOfMemory(str(error).partition("\n")[0], advice) from error
         if isinstance(error, duckdb.Error):
             raise Failure(re.sub(r"\n+", "\n", str(error)).rstrip()) from error
         raise

@@ -45,6 +45,7 @@ class ReadOptions(NamedTuple):
     max_bytes  statements that need more are refused
     rate       the most bytes a second
     yes        whether large reads begin without a question
+    announces  whether the size of a read is printed before it begins
     """
 
     committed: bool = True
@@ -52,6 +53,7 @@ class ReadOptions(NamedTuple):
     max_bytes: int | None = None
     rate: int | None = None
     yes: bool = False
+    announces: bool = True
 
 
 class Chunk(NamedTuple):
@@ -173,7 +175,8 @@ class TopicReading:
 
     def _announce(self, ranges: Sequence[OffsetRange], size: Estimate, *, may_stop: bool) -> None:
         amount = f"{'up to ' if may_stop else ''}{describe_size(size)}"
-        print_message(f"Reading {amount} from {count_of(len(ranges), 'partition')} of {few_of(self._tables)}.")
+        if self._options.announces:
+            print_message(f"Reading {amount} from {count_of(len(ranges), 'partition')} of {few_of(self._tables)}.")
 
     def _confirm(self, size: Estimate) -> None:
         max_bytes = self._options.max_bytes

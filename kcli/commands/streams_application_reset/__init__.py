@@ -219,8 +219,7 @@ def _error_prefix() -> Iterator[None]:
     try:
         yield
     except Failure as failure:
-        if not failure.message.startswith("ERROR: "):
-            failure.message = f"ERROR: {failure.message}"
+        failure.message = f"ERROR: {failure.message}"
         raise
 
 

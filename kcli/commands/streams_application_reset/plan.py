@@ -15,7 +15,7 @@ INTERNAL = re.compile(
     re.DOTALL,
 )
 NOT_INTERNAL = (
-    "ERROR: java.lang.IllegalArgumentException: Invalid topic specified in the --internal-topics option. Ensure that "
+    "java.lang.IllegalArgumentException: Invalid topic specified in the --internal-topics option. Ensure that "
     "the topics specified are all internal topics. Do a dry run without the --internal-topics option to see the list "
     "of all internal topics that can be deleted."
 )

@@ -8,7 +8,7 @@ from kcli.client.model import Topic
 from kcli.errors import Failure, Usage
 from kcli.monitor.forms.command import LATEST_SCHEMA, OutgoingRecord
 from kcli.monitor.records.examples import AvroExample, json_schema_example
-from kcli.records.plan.json_records import JsonRecordParser
+from kcli.records.plan.json_records import InvalidLine, JsonRecordParser
 from kcli.records.registry import AVRO, PROTOBUF, RegistryRefused, SchemaSource, SchemaVersion, discovery
 from kcli.records.serialization import KEY, VALUE, InvalidValue, framing
 from kcli.records.serialization.encoder import UnknownSchema, schema_encoder
@@ -50,8 +50,8 @@ def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, conne
     """
     try:
         record = JsonRecordParser(encoded=outgoing.schemas).parse(line.encode(), 1)
-    except Failure as failure:
-        raise Usage(failure.message.replace("Line 1", "The record", 1)) from failure
+    except InvalidLine as failure:
+        raise Usage(f"The record {failure.problem}") from failure
     assert record is not None
     if topic is None:
         yield f"There is no topic {outgoing.topic}. The brokers may create it."

@@ -36,6 +36,14 @@ _MAX_EXACT_FLOAT = 1 << 53
 CheckSchemas = Callable[[ParsedRecord, Mapping[str, Any], int], Iterable[str]]
 
 
+class InvalidLine(Failure):
+    """A line of the input is not a record. `problem` is the message without its subject."""
+
+    def __init__(self, number: int, problem: str, advice: str = SKIP_ADVICE) -> None:
+        super().__init__(f"Line {number} {problem}", advice)
+        self.problem = problem
+
+
 class JsonRecordParser:
     """Parses lines in the place of `RecordParser`.
 
@@ -124,7 +132,7 @@ class JsonRecordParser:
         if name not in self._encoded:
             if decoded in fields and name not in fields and _BASE64[name] not in fields:
                 option = "--schema" if name == "value" else "--key-schema"
-                raise _invalid(number, f"has only {decoded}, which needs {option} or --{name}-format")
+                raise InvalidLine(number, f"has only {decoded}, which needs {option} or --{name}-format")
             return _content(fields, name, number)
         if decoded in fields:
             return exact_json.dumps(fields[decoded])
@@ -140,24 +148,24 @@ def _json_object(line: bytes, number: int) -> dict[str, JsonValue] | None:
         return None
     if text.startswith(b"["):
         advice = "Each line is one record. For an array of records: jq -c '.[]' FILE | kcli produce ..."
-        raise Failure(f"Line {number} starts a JSON array, not an object", advice)
+        raise InvalidLine(number, "starts a JSON array, not an object", advice)
     try:
         fields = exact_json.loads(line)
     except ValueError as error:
-        raise _invalid(number, f"is not JSON: {error}") from error
+        raise InvalidLine(number, f"is not JSON: {error}") from error
     if not isinstance(fields, dict):
-        raise _invalid(number, "is not a JSON object")
+        raise InvalidLine(number, "is not a JSON object")
     return fields
 
 
 def _check_names(fields: Mapping[str, JsonValue], number: int) -> None:
     if len(fields) > 1 and not fields.keys() & {*_CONTENTS}:
         advice = 'A record looks like {"key": "a", "value": {"id": 1}}. Without --input json, each line is a value.'
-        raise Failure(f"Line {number} has neither a key nor a value", advice)
+        raise InvalidLine(number, "has neither a key nor a value", advice)
     if unknown := sorted(fields.keys() - FIELDS - IGNORED):
-        raise _invalid(number, f"has the unknown field '{unknown[0]}'")
+        raise InvalidLine(number, f"has the unknown field '{unknown[0]}'")
     if not _has_value(fields):
-        raise _invalid(number, 'has no value: write "value": null for a tombstone')
+        raise InvalidLine(number, 'has no value: write "value": null for a tombstone')
 
 
 def _has_value(fields: Mapping[str, JsonValue]) -> bool:
@@ -192,7 +200,7 @@ def _number(fields: Mapping[str, Any], name: str, largest: int, number: int) -> 
     if is_whole_float or (isinstance(content, str) and re.fullmatch(r" *[0-9]{1,19} *", content)):
         content = int(content)
     if type(content) is not int or not 0 <= content <= largest:
-        raise _invalid(number, f"has a {name} that is not a number from 0 to {largest}")
+        raise InvalidLine(number, f"has a {name} that is not a number from 0 to {largest}")
     return content
 
 
@@ -202,11 +210,11 @@ def _content(fields: Mapping[str, Any], name: str, number: int) -> bytes | None:
     if encoded is None:
         return _text(fields.get(name))
     if fields.get(name) is not None:
-        raise _invalid(number, f"has both {name} and {name}_base64")
+        raise InvalidLine(number, f"has both {name} and {name}_base64")
     try:
         return binascii.a2b_base64(encoded, strict_mode=True)
     except (TypeError, ValueError) as error:
-        raise _invalid(number, f"has a {name}_base64 that is not base64") from error
+        raise InvalidLine(number, f"has a {name}_base64 that is not base64") from error
 
 
 def _text(content: JsonValue) -> bytes | None:
@@ -221,16 +229,12 @@ def _headers(headers: object, number: int) -> Headers:
     if isinstance(headers, dict):
         return tuple((name, _text(value)) for name, value in headers.items())
     if not isinstance(headers, list) or not all(isinstance(header, dict) for header in headers):
-        raise _invalid(number, "has headers that are neither an object nor a list of objects")
+        raise InvalidLine(number, "has headers that are neither an object nor a list of objects")
     return tuple(_header(header, number) for header in headers)
 
 
 def _header(header: Mapping[str, Any], number: int) -> tuple[str, bytes | None]:
     name = _content(header, "key", number)
     if name is None:
-        raise _invalid(number, "has a header without a key")
+        raise InvalidLine(number, "has a header without a key")
     return name.decode("utf-8", "surrogateescape"), _content(header, "value", number)
-
-
-def _invalid(number: int, problem: str) -> Failure:
-    return Failure(f"Line {number} {problem}", SKIP_ADVICE)

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import socket
-import struct
 import subprocess
 import sys
 import threading
@@ -13,6 +12,9 @@ from collections.abc import Iterator
 import pytest
 
 from kcli.cluster import ports
+from kcli_protocol import api, frames
+from kcli_protocol.api_keys import ApiKey
+from kcli_protocol.messages.describe_cluster import DescribeClusterResponse
 from tests.support.waiting import free_port
 
 
@@ -95,21 +97,21 @@ def test_other_responses_are_no_answer(response: bytes) -> None:
     assert not ports.answers_api_versions("127.0.0.1", serve_once(response))
 
 
-def cluster_response(cluster_id: bytes, node: int, code: int = 0) -> bytes:
+def cluster_response(cluster_id: str, node: int, code: int = 0) -> bytes:
     """A response to DescribeCluster version 0."""
-    body = struct.pack(">ixihxB", 0, 0, code, len(cluster_id) + 1) + cluster_id + struct.pack(">ixix", node, 0)
-    return struct.pack(">i", len(body)) + body
+    response = DescribeClusterResponse(error_code=code, cluster_id=cluster_id, controller_id=node)
+    return frames.response_frame(0, 1, api.encode_response(ApiKey.DESCRIBE_CLUSTER, 0, response))
 
 
 def test_the_identity_of_a_broker() -> None:
-    assert ports.broker_identity("127.0.0.1", serve_once(cluster_response(b"igf-WqcxTMa2fc1720p05g", 7))) == (
+    assert ports.broker_identity("127.0.0.1", serve_once(cluster_response("igf-WqcxTMa2fc1720p05g", 7))) == (
         "igf-WqcxTMa2fc1720p05g",
         7,
     )
 
 
 @pytest.mark.parametrize(
-    "response", [b"", b"HTTP/1.1 400 Bad Request\r\n", cluster_response(b"x", 1, 35), bytes(4), b"\0\0\0\1\1"]
+    "response", [b"", b"HTTP/1.1 400 Bad Request\r\n", cluster_response("x", 1, 35), bytes(4), b"\0\0\0\1\1"]
 )
 def test_other_servers_have_no_identity(response: bytes) -> None:
     assert ports.broker_identity("127.0.0.1", serve_once(response)) is None

@@ -84,13 +84,13 @@ def test_each_partition_is_assigned_once_to_a_subscribed_member(name: str, seed:
         assert len(places) == len(set(places))
         assert set(places) == subscribed_partitions
         assert all(place[0] in members[id_].topics for id_, mine in given.items() for place in mine)
-        if name == "assign_uniformly":
+        if name == "uniform":
             for giver, mine in given.items():
                 for new_owner, partitions_of_owner in given.items():
                     movable = any(place[0] in members[new_owner].topics for place in mine)
                     assert not movable or len(mine) - len(partitions_of_owner) <= 1, (seed, giver, new_owner)
         members = {id_: SubscribedMember(None, each.topics, given[id_]) for id_, each in members.items()}
-        if name == "assign_uniformly":
+        if name == "uniform":
             assert ASSIGNORS[name](members, sizes) == given, "an assignment that is even stays"
         if rng.random() < 0.5 and len(members) > 1:
             members.pop(rng.choice(sorted(members)))
