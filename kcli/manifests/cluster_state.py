@@ -5,6 +5,7 @@ from collections.abc import Collection
 from kcli.brokers.offered import is_not_offered
 from kcli.client.admin import Admin
 from kcli.client.model.acls import CLUSTER, ResourcePattern
+from kcli.command_line.unknown import short_reason
 from kcli.errors import Refused
 from kcli.manifests.kinds import KINDS
 from kcli.manifests.kinds.kind import Query
@@ -41,7 +42,8 @@ def read_state_and_omissions(admin: Admin, named: Collection[Resource], scope: S
                 omitted.append(f"the {section}, which this cluster does not report")
                 continue
             advice = NO_AUTHORIZER if refused.code == ErrorCode.SECURITY_DISABLED else refused.advice
-            raise Refused(refused.code, f"Cannot read the {section}: {refused.message}", advice) from refused
+            message = f"Cannot read the {section}: {short_reason(refused.message)}."
+            raise Refused(refused.code, message, advice) from refused
         state.update((Resource(section, name), fields) for name, fields in resources.items() if fields)
     return state, omitted
 

@@ -146,7 +146,7 @@ VIEWS = [
     Line("reassign snapshot", CONFIGS, varies=rf'{RATES}|minInsyncReplicas|"partitions":\[\]'),
     Line("reassign balance", CONFIGS, varies=f"{RATES}|Nothing has to move"),
     Line("log-dirs --describe --topic-list events", CLUSTER, "events"),
-    Line("log-dirs", CLUSTER),
+    Line("log-dirs", CLUSTER, "Broker 3 is not included"),
     Line("transactions list", "TransactionalId:Describe", "bank"),
     Line(
         "transactions describe --transactional-id bank",

@@ -54,7 +54,8 @@ def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: s
 
     Without --describe, prints tables of topics and log directories, sorted by size.
     """
-    brokers = plan.brokers(broker_list or "", [broker.id for broker in admin.describe_cluster().brokers])
+    registered = admin.describe_cluster(fenced=not describe and not broker_list).brokers
+    brokers = plan.brokers(broker_list or "", [broker.id for broker in registered if not broker.fenced])
     if describe:
         print_message(render.QUERYING, on_stdout=True)
     directories, unreachable = _describe_log_dirs(admin, brokers, remote=describe)
@@ -63,7 +64,8 @@ def command(admin: Admin, describe: bool, topic_list: str | None, broker_list: s
     directories = plan.with_topics(directories, plan.split(topic_list or ""))
     text = render.description(directories) if describe else render.tables(plan.by_topic(directories), directories)
     failures = tuple(f"Broker {id_} is not included: {reason.message}" for id_, reason in unreachable.items())
-    return Report(text, render.data(directories, unreachable), failures)
+    notes = [f"Broker {broker.id} is not included, because it is down." for broker in registered if broker.fenced]
+    return Report(text, render.data(directories, unreachable), failures, advice="\n".join(notes) or None)
 
 
 def _describe_log_dirs(
