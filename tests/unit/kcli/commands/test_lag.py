@@ -27,9 +27,11 @@ def world(tmp_path: Path) -> World:
     return script.world
 
 
-@pytest.mark.parametrize("line", ["", "--interval 0", "--max-lag 0", "--topic none"])
+@pytest.mark.parametrize(
+    "line", ["--interval 0.01", "--interval 0", "--interval 0.01 --max-lag 0", "--interval 0.01 --topic none"]
+)
 def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> None:
-    out, _, _ = run(["lag", "--interval", "0.01", *line.split()[2:], "--output", "json"], world, tmp_path)
+    out, _, _ = run(["lag", *line.split(), "--output", "json"], world, tmp_path)
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
