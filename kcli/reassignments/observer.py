@@ -155,6 +155,8 @@ class Observer:
                     self._relocating[broker] = {replica.key for replica in future_replica_sizes({broker: directories})}
             log_dirs[broker] = directories
         self._rounds += 1
+        if any(self._paths.values()):  # this cluster describes its log directories, so no broker can have none
+            return {broker: directories or None for broker, directories in log_dirs.items()}
         return log_dirs
 
     def log_dirs(self, broker: int, partitions: Collection[TopicPartition] | None) -> tuple[LogDirectory, ...] | None:

@@ -36,6 +36,7 @@ class Log:
     disk: Disk
     size: int = 0
     written_before: int = 0
+    began_hidden: bool = False  # a run that has never seen a disk cannot keep its broker from choosing it
 
 
 @dataclass(eq=False)
@@ -128,7 +129,7 @@ class ModelCluster:
 
     def _new_log(self, disk):
         disk.logs += 1
-        return Log(disk, written_before=disk.written)
+        return Log(disk, written_before=disk.written, began_hidden=disk.is_hidden and len(self.disks[disk.broker]) > 1)
 
     def _resize(self, log, size):
         log.disk.used += size - log.size

@@ -89,7 +89,7 @@ class Rules:
 
         A run cannot watch a disk that its broker hides.
         """
-        for log in (log for log in grown_logs if not log.disk.is_hidden):
+        for log in (log for log in grown_logs if not (log.disk.is_hidden or log.began_hidden)):
             disk = log.disk
             copied = disk.used - (disk.written - log.written_before)
             is_empty = log.size <= disk.written - log.written_before

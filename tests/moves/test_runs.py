@@ -7,7 +7,7 @@ import pytest
 from kcli.client.model import TopicPartition
 from kcli.errors import ClusterChanged, LoginUnavailable, Refused, Unreachable
 from kcli_protocol.errors import ErrorCode
-from tests.moves.cluster import CORDONS
+from tests.moves.cluster import CORDONS, Disk
 from tests.moves.stories import options, plan
 from tests.support.operator import Operator
 
@@ -164,15 +164,29 @@ def test_one_broker_with_stale_metadata_fails_no_move(story):
     assert not story.finish(story.ann).failed
 
 
-def test_no_move_to_a_broker_begins_while_it_omits_a_log_directory(story):
+@pytest.mark.parametrize("was_seen", [True, False])
+def test_no_move_to_a_broker_begins_while_it_omits_a_log_directory(was_seen, story):
     story.topic("t", (0,), (0,))
+    story.cluster.disks[1][0].is_hidden = not was_seen
     story.ann.apply(plan(t=[(1,), (1,)]), options(50, batch_size=1))
     story.play(1, story.ann)
     story.cluster.disks[1][0].is_hidden = True
     story.play(30, story.ann)
-    assert story.replicas("t") == [(1,), (0,)]
+    assert story.replicas("t") == [(1,) if was_seen else (0,), (0,)]
     assert "broker 1, which does not respond, or omits a log directory" in "".join(story.ann.output)
     story.cluster.disks[1][0].is_hidden = False
+    assert story.finish(story.ann).data["outcome"] == "done"
+
+
+def test_a_partition_of_unknown_size_is_not_copied_to_a_disk_of_known_capacity(story):
+    story.topic("t", (0,))
+    story.cluster.disks[0].append(Disk(0, "/empty", capacity=1))
+    story.cluster.disks[0][0].is_hidden = True
+    story.ann.apply(plan(t=[(1,)]))
+    story.play(15, story.ann)
+    assert story.replicas("t") == [(0,)]
+    assert "Waiting for broker 0 to report the size" in story.ann.output[-1]
+    story.cluster.disks[0][0].is_hidden = False
     assert story.finish(story.ann).data["outcome"] == "done"
 
 

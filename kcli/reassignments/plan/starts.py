@@ -77,7 +77,11 @@ def _broker_wait(target: TargetReplicas, copy: Copy, view: RoundView) -> Wait | 
     # Without its response, neither a broker's room nor its throttle is known.
     involved = (copy.receivers | {copy.leader}) if copy.receivers else frozenset()
     silent = [broker for broker in view.cluster.silent if broker in involved]
-    return view.broker_wait([*view.missing_brokers(target), *silent])
+    wait = view.broker_wait([*view.missing_brokers(target), *silent])
+    has_capacities = bool(view.in_flight.spaces)
+    if wait is None and copy.receivers and has_capacities and target.key not in view.state.sizes:
+        return Wait(f"broker {copy.leader} to report the size", view.goal.pace.broker_timeout_ms, copy.leader)
+    return wait
 
 
 def _disk_uses(
