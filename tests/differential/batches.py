@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from kcli_protocol.errors import Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import APPEND_TIME, CODECS, CONTROL, NO_TIMESTAMP, Header, Record
 from tests.support.damage import damaged, with_linked_lz4_blocks
@@ -72,7 +73,12 @@ def describe_batches(data: bytes, timeline: Timeline, producer_names: Mapping[in
 
 
 def _describe_batch(data: bytes, timeline: Timeline, producer_names: Mapping[int, str]) -> str:
-    head = batch.verify(data)
+    head = batch.header(data)
+    try:
+        batch.verify(data)
+        records = list(body.of_batch(data))
+    except Rejected as error:
+        return f"{head.base_offset}..{head.last_offset} is unreadable: {error}"
     words = [f"{head.base_offset}..{head.last_offset}", f"epoch={head.partition_leader_epoch}"]
     words.append(CODECS[head.codec] if head.codec else f"{head.size}B")
     base_time = "horizon" if head.has_delete_horizon else timeline.describe(head.base_timestamp)
@@ -83,7 +89,7 @@ def _describe_batch(data: bytes, timeline: Timeline, producer_names: Mapping[int
         words.append(f"{producer_names[head.producer_id]}/{head.producer_epoch}/{head.base_sequence}")
     if head.is_transactional:
         words.append("marker" if head.is_control else "transactional")
-    for record in body.of_batch(data):
+    for record in records:
         key = ("abort", "commit")[record.key[-1]] if head.is_control else (record.key or b"_").decode()
         words.append(f"{record.offset}:{key}{'-' * (record.value is None)}@{timeline.describe(record.timestamp)}")
     return " ".join(words)
