@@ -7,7 +7,7 @@ import pytest
 from tests.support import datadriven
 from tests.support.world import Script
 
-OTHERS = ("questions", "refusals", "explained", "containers")  # these have tests of their own beside this one
+OTHERS = ("questions", "programs", "refusals", "explained", "containers")  # these have tests of their own
 TEXTS = sorted(path for path in Path(__file__).parent.glob("*/*.txt") if path.parent.name not in OTHERS)
 
 
