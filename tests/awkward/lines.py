@@ -69,6 +69,8 @@ HEALTH = (
 # The monitor also sums up the visible partitions, and marks an unknown age only with a dash.
 MONITORED = rf"{HEALTH}|second poll|^billing |\.health\.(level|sentence)|Not led by|Too many replicas"
 WRONG_ADVICE = "unregister|Hanging|No problems:"
+# The ACLs of the ordinary user, which differ between its accounts.
+OWN_ACLS = r"deny|^app:|^- |\.acls\.app"
 # Without a topic's configs, produce rates are sampled instead of being derived from the timestamps.
 RATES = r"(?i)BytesPerSecond|sampled|traffic|^(\d+ )?before |^after |its share"
 
@@ -136,7 +138,7 @@ VIEWS = [
     Line("configs --describe --entity-type brokers", CLUSTER_CONFIGS),
     Line("configs --describe --user bob", f"{CLUSTER_CONFIGS} {CLUSTER}", "producer_byte_rate"),
     Line("configs diff --topic orders --topic ledger", CONFIGS, "retention.ms"),
-    Line("manifest export", f"{CONFIGS} {CLUSTER} {CLUSTER_CONFIGS}", "orders", varies=r"deny|^app:|\.acls\.app"),
+    Line("manifest export", f"{CONFIGS} {CLUSTER} {CLUSTER_CONFIGS}", "orders", varies=OWN_ACLS),
     Line("manifest diff kafka.yaml", CONFIGS, "retention.ms"),
     Line("acls --list --topic orders --principal User:bob", CLUSTER, "bob"),
     Line(f"acls --list --principal {SERVICE_ACCOUNT}", CLUSTER, "READ", sample=UNRESTRICTED),
